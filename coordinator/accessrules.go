@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Rules returns the access rules, or nil if none were ever set. The machine only stores them. The caller must not change the message, but may
-// keep it: a change of the rules creates a new one.
+// Rules returns the access rules, or nil if none were ever set. The state machine only stores the rules. The caller must not change
+// the message, but may keep it: a change of the rules creates a new one.
 func (view *View) Rules() *holdfastv1.Rules { return view.rules }
 
 // applySetRules replaces the access rules, unless they have changed since the proposer authorized the request.
@@ -38,7 +38,8 @@ func (view *View) NameOf(job string) (name string, known bool) {
 	return job, view.byName[job] != nil
 }
 
-// JobsOfProcess names the jobs of which a process holds a subtask, once for each subtask.
+// JobsOfProcess returns the name of the job for each subtask that the given process holds. A name may therefore appear more than
+// once.
 func (view *View) JobsOfProcess(id string) (names []string) {
 	for _, j := range view.jobs {
 		ForSubtasks(j, func(_ vertexState, st subtaskState) {

@@ -9,7 +9,7 @@ import (
 // A chain is a group of operators whose records stay within one subtask; a vertex runs one chain. All other edges move records
 // between subtasks. Vertices that are connected by such edges form a region (docs/exchange.md).
 
-// MaxRegion is the most subtasks in a region, since one log entry assigns all of them.
+// MaxRegion is the maximum number of subtasks in a region. The limit exists because one log entry assigns all of them.
 const MaxRegion = 512
 
 // ChainHeads maps the uid of each operator to the first operator of its chain. Operators must be listed after their inputs.
@@ -51,7 +51,8 @@ func staysInSubtask(in *holdfastv1.OperatorInput, parallelism uint32) bool {
 	return false
 }
 
-// chainsAt is ChainHeads at a cluster version: below 5 every operator is in the chain of its first input.
+// chainsAt is like ChainHeads, but for the given cluster version. Below version 5, every operator is in the chain of its first
+// input.
 func chainsAt(operators []*holdfastv1.Operator, version uint32) map[string]string {
 	if feature.Exchange.EnabledAt(version) {
 		return ChainHeads(operators)
@@ -69,7 +70,7 @@ func chainsAt(operators []*holdfastv1.Operator, version uint32) map[string]strin
 // hasSource reports whether the chain of a vertex begins with a source. Other vertices receive their records over edges.
 func hasSource(v vertexState) bool { return len(v.GetInputs()) == 0 }
 
-// setRegions finds the vertices that edges connect.
+// setRegions groups the vertices that are connected by edges into regions.
 func setRegions(vs []vertexState) {
 	label := func(v vertexState) uint32 {
 		if v.Region != 0 {
@@ -91,7 +92,7 @@ func setRegions(vs []vertexState) {
 	}
 }
 
-// LargestRegion counts the subtasks of the largest region of a job, 0 if no record moves between its subtasks.
+// LargestRegion returns the number of subtasks in a job's largest region, or 0 if no records move between the job's subtasks.
 func LargestRegion(s *holdfastv1.JobSpec) (subtasks uint64) {
 	sizes := map[uint32]uint64{}
 	for _, v := range makeVertices(s, ChainHeads(s.Operators)) {
@@ -103,7 +104,7 @@ func LargestRegion(s *holdfastv1.JobSpec) (subtasks uint64) {
 	return subtasks
 }
 
-// makeVertices makes a vertex for each chain of a normalized specification, without its subtasks.
+// makeVertices makes a vertex for each chain of a normalized specification. It does not create the subtasks.
 func makeVertices(s *holdfastv1.JobSpec, heads map[string]string) []vertexState {
 	var vs []vertexState
 	of := map[string]vertexState{}
@@ -147,7 +148,7 @@ type EdgeView struct {
 	Partitioning holdfastv1.Partitioning
 	// KeyGroups is the number of key groups of the receiving vertex.
 	KeyGroups uint32
-	// ChainUID is the first operator of the chain at the other end.
+	// ChainUID is the first operator of the chain at the other end of the edge.
 	ChainUID string
 	// These fields apply to inputs only. If the input carries the table of a join, TableOf is the kind of that join. Loads is set
 	// if the senders wait for a table when they start.
@@ -184,8 +185,7 @@ func (view *View) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	return inputs, outputs
 }
 
-// viewOfEdge describes an edge. The parameter to is the receiving vertex, and the parameter other is the vertex whose subtasks are
-// listed.
+// viewOfEdge describes an edge. `to` is the receiving vertex, and `other` is the vertex whose subtasks are listed.
 func viewOfEdge(e *internalv1.Edge, to, other vertexState) EdgeView {
 	out := EdgeView{ID: e.Id, OperatorUID: e.OperatorUid, Input: e.Input, FromUID: e.FromUid, Partitioning: e.Partitioning, KeyGroups: to.KeyGroups}
 	out.ChainUID = other.GetOperatorUid()

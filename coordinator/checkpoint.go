@@ -41,7 +41,7 @@ func (m *Machine) applyBegin(index uint64, c *internalv1.BeginCheckpoint) *inter
 	return res
 }
 
-// begin begins a checkpoint. Finished subtasks, and absent subtasks that have a stand-in, are acknowledged immediately.
+// `begin` starts a checkpoint. Finished subtasks, and absent subtasks that have a stand-in, are acknowledged immediately.
 func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint, directory string) uint64 {
 	absent := m.absentFrom(j, c)
 	id := m.beginPending(j, &holdfastv1.Checkpoint{Trigger: c.Trigger, TriggeredMs: c.TimeMs, Kind: c.Kind, Then: c.Then, SavepointDirectory: directory})
@@ -58,7 +58,7 @@ func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint,
 	return id
 }
 
-// beginPending makes a checkpoint the pending one.
+// beginPending makes p the job's pending checkpoint.
 func (m *Machine) beginPending(j jobState, p *holdfastv1.Checkpoint) uint64 {
 	p.Id, p.Status, p.Subtasks = j.NextCheckpointId, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING, uint32(CountSubtasks(j))
 	j.NextCheckpointId++
@@ -91,8 +91,8 @@ func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv
 	return nil
 }
 
-// ack records a subtask's contribution to the pending checkpoint. Its current keyed state becomes its state in that checkpoint, and
-// the handles hold its operator state. Only the first ack counts.
+// `ack` records a subtask's contribution to the pending checkpoint. The subtask's current keyed state becomes its state in that
+// checkpoint, and the handles hold its operator state. Only the first ack counts.
 func (m *Machine) ack(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
 	p := ref.Job.Pending
 	if HasAcked(p, ref.Subtask.Id) {
@@ -159,8 +159,7 @@ func (m *Machine) completeIfDue(j jobState, timeMs int64) {
 	m.complete(j, timeMs)
 }
 
-// complete makes the pending checkpoint the restart point. It subsumes the
-// older ones beyond the retained number.
+// `complete` makes the pending checkpoint the job's restart point, and subsumes older checkpoints that exceed the number to retain.
 func (m *Machine) complete(j jobState, timeMs int64) {
 	p := j.Pending
 	passRecords(j, p)
@@ -202,8 +201,8 @@ func (m *Machine) complete(j jobState, timeMs int64) {
 }
 
 // applyAbort aborts a checkpoint and counts it as failed. After more consecutive failures than the job tolerates, the job restarts
-// from its newest completed checkpoint. As in Flink, other aborts do not count: a checkpoint that ended together with an attempt or
-// the job, or that waited for a lost subtask.
+// from its newest completed checkpoint. As in Flink, a checkpoint does not count as failed if it ended together with an attempt or
+// the job, or if it waited for a lost subtask.
 func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil || j.Pending == nil || j.Pending.Id != c.CheckpointId {
@@ -212,7 +211,7 @@ func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *inter
 	waited, cut := silentlyEnded(j), IsCut(j.Pending)
 	m.abortPending(j, c.Reason, c.TimeMs)
 	if c.Reason.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT {
-		m.failTrial(j, false) // nothing else would fail a new version that hangs
+		m.failTrial(j, false) // otherwise a new version that hangs would never fail its trial
 	}
 	if j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || cut || !CheckpointsEnabled(j) {
 		// A checkpoint that expired because a subtask is lost does not count as failed. Nor does a checkpoint taken for a special
@@ -305,7 +304,7 @@ func forgettableSavepoint(c *holdfastv1.Checkpoint) bool {
 	return !c.Retained && c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 }
 
-// completedCheckpoint returns the newest completed checkpoint, nil if none.
+// completedCheckpoint returns the newest completed checkpoint, or nil if there is none.
 func completedCheckpoint(j jobState) *holdfastv1.Checkpoint {
 	for i := len(j.History) - 1; i >= 0; i-- {
 		if j.History[i].Id == j.LatestCompleted && j.History[i].Status == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
@@ -315,7 +314,7 @@ func completedCheckpoint(j jobState) *holdfastv1.Checkpoint {
 	return nil
 }
 
-// remembered finds the pending checkpoint or a decided one by its id.
+// `remembered` looks up a pending, completed or aborted checkpoint by its id.
 func remembered(j jobState, id uint64) *holdfastv1.Checkpoint {
 	if j.Pending.GetId() == id {
 		return j.Pending
@@ -337,8 +336,8 @@ func atLeastOnce(j jobState) bool {
 	return j.Spec.GetCheckpoint().GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE
 }
 
-// dropOutputs forgets the output that was acked for an aborted checkpoint. The next unit of output contains it again (rule E2),
-// possibly from another attempt (rule E3).
+// dropOutputs forgets the output that was acked for an aborted checkpoint. The next unit of output contains that output again (rule
+// E2), possibly from another attempt (rule E3).
 func dropOutputs(j jobState) {
 	for _, o := range j.AckedOutputs {
 		j.OutputInlineBytes -= outputInline(o.Outputs)

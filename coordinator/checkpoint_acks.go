@@ -23,8 +23,8 @@ func (m *Machine) judgeHost(ref SubtaskRef, token uint64) *internalv1.CommandRes
 	return nil
 }
 
-// judgeAck is like judgeHost for a command that belongs to a checkpoint, which must be waiting for this subtask. A repeated ack
-// gets the same answer as the first.
+// judgeAck is like judgeHost, but for a command that belongs to a checkpoint. The checkpoint must be waiting for this subtask. A
+// repeated ack gets the same answer as the first.
 func (m *Machine) judgeAck(ref SubtaskRef, command string, token, checkpoint uint64) *internalv1.CommandResult {
 	if r := m.judgeHost(ref, token); r != nil {
 		return r
@@ -156,7 +156,8 @@ func ackOf(c *holdfastv1.Checkpoint, subtask uint64) *holdfastv1.SubtaskAck {
 	return nil
 }
 
-// applyAckCheckpoint records the ack of a subtask whose state is on its host. A repeated ack gets the same answer as the first.
+// applyAckCheckpoint records the ack of a subtask whose state is on its state host. A repeated ack gets the same answer as the
+// first.
 func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if r := m.judgeAck(ref, "ack_checkpoint", c.FencingToken, c.CheckpointId); r != nil {
@@ -180,7 +181,7 @@ func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.Co
 	return res
 }
 
-// finishOnHost ends a subtask whose state is on its host. The command needs no sequence number, because a duplicate finds the
+// finishOnHost ends a subtask whose state is on its state host. The command needs no sequence number, because a duplicate finds the
 // subtask already finished.
 func (m *Machine) finishOnHost(index uint64, ref SubtaskRef, c *internalv1.Finish) *internalv1.CommandResult {
 	if r := m.judgeHost(ref, c.FencingToken); r != nil {
@@ -208,7 +209,7 @@ func (m *Machine) finishOnHost(index uint64, ref SubtaskRef, c *internalv1.Finis
 // tokenIsCurrent reports whether a token belongs to the newest stream of the attempt that holds the subtask (invariant 1).
 func tokenIsCurrent(st subtaskState, token uint64) bool { return token == st.FencingToken }
 
-// waitsFor reports whether a checkpoint is the pending one (invariant 3).
+// waitsFor reports whether the given checkpoint is the job's pending one (invariant 3).
 func waitsFor(j jobState, checkpoint uint64) bool {
 	return j.Pending != nil && j.Pending.Id == checkpoint
 }

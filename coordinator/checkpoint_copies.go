@@ -10,13 +10,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Nodes keep copies of checkpoint files on their disks (rules F1 and F5 of stateserver/backend/LARGE-STATE.md). The log does not record
-// the copies; it only says where they are to be expected.
+// Nodes keep copies of checkpoint files on their disks (rules F1 and F5 of stateserver/backend/LARGE-STATE.md). The log does not
+// record the copies; it only indicates which nodes are expected to hold them.
 
-// KeeperBytes is the size of a subtask's files above which a second node keeps a copy of them.
+// KeeperBytes is a threshold for the total size of a subtask's files. Above it, a second node keeps a copy of the files.
 const KeeperBytes = 64 << 20
 
-// FileBytes returns the total size of some parts of a snapshot.
+// FileBytes returns the total size of the given snapshot parts.
 func FileBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	for _, h := range handles {
 		n += h.GetSize()
@@ -24,11 +24,11 @@ func FileBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
-// goldenRatio mixes the bits of a hash by multiplication.
+// goldenRatio is a multiplier that mixes the bits of a hash.
 const goldenRatio = 0x9e3779b97f4a7c15
 
-// keeperOf returns the node that keeps a standby copy of a subtask's files, or "". Unless noteHost has found one, it is chosen by
-// rendezvous hashing.
+// keeperOf returns the node that keeps a standby copy of a subtask's files, or "" if there is none. Unless noteHost has found such
+// a node, the node is chosen by rendezvous hashing.
 func (view *View) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (keeper string) {
 	host := ref.Subtask.AckNodeId
 	if host == "" || !ref.Job.Spec.Checkpoint.GetIncremental() || FileBytes(handles) <= KeeperBytes {
@@ -49,8 +49,8 @@ func (view *View) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (k
 	return keeper
 }
 
-// noteHost records where a subtask has acknowledged a checkpoint with the given parts. After a move, the keeper is the node, other
-// than the new host, that has most of the subtask's files, so that no third node has to download them.
+// noteHost records the node on which a subtask acknowledged a checkpoint with the given parts. After the subtask moves, the keeper
+// becomes the node that holds most of its files, excluding the new host. This way no third node has to download the files.
 func (m *Machine) noteHost(ref SubtaskRef, handles []*holdfastv1.StateHandle) {
 	st := ref.Subtask
 	if st.AckNodeId != st.NodeId && FileBytes(handles) > KeeperBytes {
@@ -65,7 +65,8 @@ func (m *Machine) noteHost(ref SubtaskRef, handles []*holdfastv1.StateHandle) {
 	st.AckNodeId = st.NodeId
 }
 
-// Holders returns the nodes that are expected to have the files from which a subtask would start, with about how many bytes each has.
+// Holders returns the nodes that are expected to hold the files from which a subtask would start. It maps each node to the
+// approximate number of bytes that the node holds.
 func (view *View) Holders(subtask uint64) map[string]uint64 {
 	ref, ok := view.bySubtask[subtask]
 	if !ok || !sharesFiles(ref.Job) {
@@ -98,17 +99,18 @@ func (view *View) Holders(subtask uint64) map[string]uint64 {
 	return holders
 }
 
-// NamedFiles are the files of one subtask in a retained or pending checkpoint. The fields are shared with the machine and must not be changed.
+// NamedFiles lists the files of one subtask in a retained or pending checkpoint. The fields are shared with the machine and must
+// not be changed.
 type NamedFiles struct {
 	Subtask     uint64
 	DirectoryID string
 	Config      *holdfastv1.CheckpointConfig
 	Handles     []*holdfastv1.StateHandle
-	// Keeper is the node that is to download them, or "".
+	// Keeper is the node that should download the files, or "" if there is none.
 	Keeper string
 }
 
-// NamedFiles lists all files of which a copy may be useful to a node.
+// NamedFiles lists all files that may be worth copying to a node.
 func (view *View) NamedFiles() (out []NamedFiles) {
 	for _, j := range view.jobs {
 		if !sharesFiles(j) || Ended(j.Status) && !view.stateNeeded(j) {

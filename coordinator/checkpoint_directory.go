@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job that continues another one may keep its checkpoints in that job's directory, and so share its files. These are the rules F6 and F7 of
-// stateserver/backend/LARGE-STATE.md.
+// A job that continues another one may keep its checkpoints in that job's directory, and so share its files. This file implements
+// rules F6 and F7 of stateserver/backend/LARGE-STATE.md.
 
 // RocksDBBackend is the backend whose files a later generation can adopt.
 const RocksDBBackend = "rocksdb"
@@ -21,7 +21,7 @@ func directoryID(j jobState) string { return cmp.Or(j.SharedDirectoryId, j.JobId
 // directoryURL returns the URL of a job's directory.
 func directoryURL(j jobState) string { return j.Spec.Checkpoint.GetDirectory() + "/" + directoryID(j) }
 
-// sharers returns all jobs that use the directory of j, including j, oldest first.
+// `sharers` returns all jobs that use the directory of j, including j, oldest first.
 func (view *View) sharers(j jobState) (out []jobState) {
 	if j.SharedDirectoryId == "" {
 		return []jobState{j}
@@ -40,7 +40,7 @@ func sharesFiles(j jobState) bool {
 		j.Spec.Checkpoint.Storage == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 }
 
-// joinDirectory lets the job j use the directory of its restore point, if possible. The parameter from is the job that j continues.
+// joinDirectory lets the job j use the directory of its restore point, if possible. `from` is the job that j continues.
 func (m *Machine) joinDirectory(j, from jobState) {
 	origin := m.byID[j.Restore.From.GetJob()]
 	if !m.Has(feature.SharedFiles) || j.Fresh || origin == nil || !sharesFiles(j) || !sharesFiles(origin) || j.Spec.Name != origin.Spec.Name ||
@@ -59,7 +59,7 @@ func (m *Machine) joinDirectory(j, from jobState) {
 	}
 }
 
-// retainsForUser reports whether an ended job has checkpoints that stay until the user deletes them.
+// retainsForUser reports whether an ended job has checkpoints that are kept until the user deletes them.
 func retainsForUser(j jobState) bool { return keepsCheckpoints(j) && len(kept(j)) > 0 }
 
 // directoryInUse reports whether a job that has not ended uses the directory of j.
@@ -67,7 +67,8 @@ func (view *View) directoryInUse(j jobState) bool {
 	return slices.ContainsFunc(view.sharers(j), func(x jobState) bool { return !Ended(x.Status) })
 }
 
-// subsumeSharers ends the retention of the other jobs in the directory of j, which has completed its first checkpoint.
+// subsumeSharers stops retaining the checkpoints of the other jobs in j's directory. It is called once j has completed its first
+// checkpoint.
 func (m *Machine) subsumeSharers(j jobState) {
 	if j.SharedDirectoryId == "" {
 		return
@@ -122,7 +123,7 @@ func (view *View) neededInDirectory(j jobState) map[string]bool {
 	return needed
 }
 
-// inheritedOutput adds the files of unpublished output that any job took over from the jobs of a shared directory.
+// inheritedOutput adds to `needed` the unpublished output files that any job took over from the jobs in a shared directory.
 func (view *View) inheritedOutput(j jobState, needed map[string]bool) {
 	if j.SharedDirectoryId == "" {
 		return

@@ -15,7 +15,8 @@ const (
 	MaxHandles = 16384
 	// maxHandlesBefore is the limit until the cluster has feature.SharedFiles.
 	maxHandlesBefore = 4096
-	// MaxInlineBytes is the most bytes that the handles of a snapshot may hold inline, as in Flink's jobmanager storage.
+	// MaxInlineBytes is the maximum number of bytes that the handles of a snapshot may hold inline, as in Flink's jobmanager
+	// storage.
 	MaxInlineBytes = 5 << 20
 	// maxJobInline limits the inline bytes of all checkpoints of a job, so that the job's record fits into a log snapshot.
 	// maxCheckpointInline limits the inline bytes of one checkpoint.
@@ -33,9 +34,9 @@ const SharedDir = "shared/"
 // CheckpointDir returns the directory of the files that belong to one checkpoint alone.
 func CheckpointDir(id uint64) string { return fmt.Sprintf("chk-%d/", id) }
 
-// FilePrefix returns the prefix of the base name of every file that an attempt writes for a checkpoint; checkpoint 0 stands for a subtask's
-// final state and for early uploads. The prefix keeps attempts from writing the same file, and shows in a listing what each file was for. It includes the subtask
-// because one Assign gives several subtasks the same token.
+// FilePrefix returns the base-name prefix of every file that an attempt writes for a checkpoint. Checkpoint 0 stands for a
+// subtask's final state and for early uploads. The prefix keeps attempts from writing the same file, and shows each file's purpose
+// in a directory listing. It includes the subtask because one Assign gives several subtasks the same token.
 func FilePrefix(token, checkpoint, subtask uint64) string {
 	return fmt.Sprintf("%d-%d-%d-", token, checkpoint, subtask)
 }
@@ -57,7 +58,7 @@ func parseFile(name string) (token, checkpoint, subtask uint64, ok bool) {
 }
 
 // checkHandles validates the handles of a subtask. The name of a new file must contain the token, the checkpoint and the subtask. A
-// shared file must also be listed in base, which is the same subtask's ack in a retained checkpoint (invariant 12).
+// shared file must also be listed in `base`, which is the same subtask's ack in a retained checkpoint (invariant 12).
 func (m *Machine) checkHandles(ref SubtaskRef, checkpoint uint64, handles, base []*holdfastv1.StateHandle) *holdfastv1.Error {
 	if e := m.checkSize(ref, handles); e != nil {
 		return e
@@ -112,8 +113,8 @@ func inlineBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
-// standingInline returns the inline bytes that count towards every checkpoint: the final states of subtasks, including the parts
-// received so far.
+// standingInline returns the number of inline bytes that count towards every checkpoint: the final states of subtasks, including
+// the parts received so far.
 func standingInline(j jobState) (n uint64) {
 	for _, p := range j.AckParts {
 		n += inlineBytes(p.Handles)
@@ -122,8 +123,8 @@ func standingInline(j jobState) (n uint64) {
 	return n
 }
 
-// inlineTotal returns the inline bytes of a job's pending checkpoint, including the final states of subtasks. The total is cached
-// only while a checkpoint is pending, because acks are frequent and finishing subtasks are rare.
+// inlineTotal returns the number of inline bytes in a job's pending checkpoint, including the final states of subtasks. The total
+// is cached only while a checkpoint is pending, because acks are frequent and finishing subtasks are rare.
 func inlineTotal(j jobState) uint64 {
 	if j.Pending == nil {
 		return standingInline(j)
@@ -183,7 +184,7 @@ type fileKey struct {
 
 func keyOfFile(h *holdfastv1.StateHandle) fileKey { return fileKey{h.File, string(h.Sha256), h.Size} }
 
-// sharedFiles returns the set of those files among handles that a later checkpoint may name again.
+// sharedFiles returns the set of files in `handles` that a later checkpoint may reference again.
 func sharedFiles(handles []*holdfastv1.StateHandle) map[fileKey]bool {
 	set := make(map[fileKey]bool, len(handles))
 	for _, h := range handles {
@@ -194,7 +195,7 @@ func sharedFiles(handles []*holdfastv1.StateHandle) map[fileKey]bool {
 	return set
 }
 
-// joinHandles appends the new handles to the existing ones, without changing the latter. A large inline handle may be continued by
+// joinHandles appends the handles in `more` to those in `have`, without modifying `have`. A large inline handle may be continued by
 // the first handle of the next part.
 func joinHandles(have, more []*holdfastv1.StateHandle) []*holdfastv1.StateHandle {
 	if len(have) == 0 || len(more) == 0 {

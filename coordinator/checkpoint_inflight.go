@@ -15,7 +15,7 @@ import (
 // docs/exchange.md). No state backend may use it.
 const InFlightFormat = "in-flight"
 
-// InFlightNoLimit is the value of PendingView.InFlight for a job that can write its parts to files.
+// InFlightNoLimit is the value of PendingView.InFlight for a job that can write its snapshot parts to files.
 const InFlightNoLimit = math.MaxInt
 
 // maxInFlightInLog is how many bytes of in-flight records and operator state fit into the log entry that acks a checkpoint of the
@@ -54,15 +54,15 @@ func (view *View) inFlightLimit(ref SubtaskRef) int {
 }
 
 // goesOnInFlight reports whether the job that takes over can process the in-flight records of j, which requires the same program
-// and the same edges. Jobs with event time cannot. They need an aligned checkpoint, in which all subtasks have the same watermark,
-// because otherwise a subtask could fire a timer that another has already fired.
+// and the same edges. Jobs that use event time never can. They need an aligned checkpoint, in which all subtasks have the same
+// watermark, because otherwise a subtask could fire a timer that another has already fired.
 func (view *View) goesOnInFlight(j jobState) bool {
 	next := view.CandidateOf(j)
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, view.ClusterVersion())) == 0
 }
 
-// InputFor finds the input of an operator that receives the in-flight records of an earlier version. That is the input from the same sender
-// or, failing that, the input at the same position if its sender is new.
+// InputFor finds the input of an operator that receives the in-flight records of an earlier version. That is the input from the
+// same sender or, failing that, the input at the same position, provided that this input's sender is new.
 func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (uint32, string, bool) {
 	at := slices.IndexFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid })
 	if at < 0 {
@@ -85,7 +85,8 @@ func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (
 // If a restored job chains an operator to its input, there is no edge for the records that were in flight between the two. The
 // operator then starts a new chain, for as long as the job keeps this parallelism.
 
-// lostEdges returns the operators that had an incoming edge in the earlier job's vertices, but have none in the new vertices.
+// lostEdges returns the operators that had an incoming edge in the earlier job's vertices, but have no such edge in the new
+// vertices.
 func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState, version uint32) (uids []string) {
 	for _, v := range earlier {
 		for _, e := range v.Inputs {
@@ -120,7 +121,7 @@ func withChains(spec *holdfastv1.JobSpec, uids []string, version uint32) *holdfa
 	return out
 }
 
-// KeepEdges makes operators start a chain if the snapshot that the job restores has in-flight records for them.
+// KeepEdges makes an operator start a new chain if the snapshot that the job restores contains in-flight records for that operator.
 func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, version uint32) {
 	edges := &internalv1.Vertex{}
 	for _, r := range flying {
@@ -131,8 +132,8 @@ func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, v
 	}
 }
 
-// keepFlyingEdges adds to a job the edges that have in-flight records in its restore point. No subtask of the job may have been
-// assigned yet.
+// keepFlyingEdges adds to a job the edges for which its restore point contains in-flight records. It must be called before any of
+// the job's subtasks is assigned.
 func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	from := m.byID[r.GetFrom().GetJob()]
 	if from == nil || r.CheckpointId == 0 {
@@ -173,8 +174,8 @@ func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	m.index(j)
 }
 
-// StreamsOf returns how many streams a job needs. A candidate may need one more for each subtask after an edge of the running job, because the
-// records in flight at the take-over are not known yet.
+// StreamsOf returns how many streams a job needs. A candidate may need one extra stream for each subtask downstream of an edge of
+// the running job, because the records in flight at the take-over are not known yet.
 func (view *View) StreamsOf(jobID string) int {
 	j := view.byID[jobID]
 	if j == nil {

@@ -8,9 +8,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Orphans selects, from the files in a job's directory, those that nobody is writing and no retained checkpoint names. Names are
-// relative to that directory. Any node may delete the result, however far behind its log is; the minimum age of a file only
-// protects uploads that are about to fail.
+// Orphans returns those of the given files in a job's directory that nobody is writing and that no retained checkpoint references.
+// Names are relative to that directory. Any node may delete the returned files, no matter how far its log lags. The minimum file
+// age only protects uploads that are about to fail.
 func (view *View) Orphans(jobID string, files []string) []string {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
@@ -49,7 +49,7 @@ func (view *View) sparedFiles(j jobState) func(file string) bool {
 	}
 }
 
-// settled reports whether a file that is unreferenced now can never be referenced by a future ack, pack or manifest of j.
+// `settled` reports whether a currently unreferenced file can never be referenced by a future ack, pack or manifest of j.
 func (view *View) settled(j jobState, file string) bool {
 	if !strings.HasPrefix(file, SharedDir) {
 		n, ok := checkpointOf(file)
@@ -68,9 +68,9 @@ func (view *View) settled(j jobState, file string) bool {
 	}
 }
 
-// OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so
-// the caller reads the manifests and passes the files in the parameter named. No file is still being written, whatever its name
-// says.
+// OrphansOfEnded is like Orphans, but for an ended job that keeps its checkpoints. The state machine no longer knows the files of
+// those checkpoints, so the caller reads the manifests and passes the files in `named`. No file is still being written, regardless
+// of its name.
 func (view *View) OrphansOfEnded(jobID string, files []string, named map[string]bool) []string {
 	j := view.byID[jobID]
 	if j == nil || !view.keepsDirectory(j) {
@@ -96,7 +96,7 @@ func (view *View) keepsDirectory(j jobState) bool {
 	return retainsForUser(j) && !outstanding(j) && !view.directoryInUse(j)
 }
 
-// decided reports whether a checkpoint has completed or been aborted, so that no more files are written for it.
+// `decided` reports whether a checkpoint has completed or been aborted, so that no more files are written for it.
 func decided(j jobState, id uint64) bool { return id < j.NextCheckpointId && id != j.Pending.GetId() }
 
 // checkpointOf returns the id of the checkpoint whose directory contains a file.

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// subsume releases the completed checkpoints beyond the retained number, oldest first. A snapshot that the job claimed counts as
-// the oldest.
+// `subsume` releases the completed checkpoints that exceed the number to retain, oldest first. A snapshot that the job claimed
+// counts as the oldest.
 func (m *Machine) subsume(j jobState) {
 	retained, most := uint32(0), j.Spec.Checkpoint.NumRetained
 	if allFinished(j) || IsCut(completedCheckpoint(j)) || stands(j) {
@@ -32,13 +32,13 @@ func (m *Machine) subsume(j jobState) {
 	}
 }
 
-// pinned reports whether a savepoint of this checkpoint is still to be written.
+// `pinned` reports whether a savepoint of this checkpoint is still to be written.
 func pinned(c *holdfastv1.Checkpoint) bool {
 	return c.Retained && c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT && c.SavepointPath == "" && c.ExportError == nil
 }
 
-// release frees the state of a checkpoint. State in the log is dropped immediately. Files are listed for deletion, and a later log
-// entry confirms it.
+// `release` frees the state of a checkpoint. State in the log is dropped immediately. Files are listed for deletion, and a later
+// log entry confirms the deletion.
 func (m *Machine) release(j jobState, c *holdfastv1.Checkpoint) {
 	m.endRetention(j, c)
 	if j.Spec.Checkpoint.Directory != "" {
@@ -85,8 +85,8 @@ func (l *deletionList) add(file string) {
 	}
 }
 
-// neededFiles adds to the set needed the files of retained checkpoints and finished subtasks, of unpublished output, and of output
-// that a manifest lists. This includes the files that the pending checkpoint shares, because its base is retained.
+// neededFiles adds to `needed` the files of retained checkpoints, finished subtasks, unpublished output, and output that a manifest
+// lists. This covers the files that the pending checkpoint shares, because the pending checkpoint's base is retained.
 func neededFiles(j jobState, needed map[string]bool) {
 	add := func(hs []*holdfastv1.StateHandle) {
 		for _, h := range hs {
@@ -197,8 +197,7 @@ func (m *Machine) settleEnded(j jobState) {
 	})
 }
 
-// directoryGoes reports whether the directory of a job that has ended is to be deleted, now
-// or once its output is published.
+// directoryGoes reports whether an ended job's directory should be deleted, either now or once the job's output is published.
 func (view *View) directoryGoes(j jobState) bool {
 	if j.SharedDirectoryId != "" {
 		return !retainsForUser(j) || view.directoryInUse(j)
@@ -206,7 +205,7 @@ func (view *View) directoryGoes(j jobState) bool {
 	return j.DeleteDirectory || (outputWaits(j) || view.stateNeeded(j)) && (!keepsCheckpoints(j) || len(kept(j)) == 0)
 }
 
-// outstanding reports whether a job still has files to write or delete, or output to publish.
+// `outstanding` reports whether a job still has files to write or delete, or output to publish.
 func outstanding(j jobState) bool {
 	return outputWaits(j) || j.DeleteDirectory || j.DeleteRestored || j.DeleteTopics || len(j.Deletions) > 0 ||
 		slices.ContainsFunc(j.History, func(c *holdfastv1.Checkpoint) bool { return pinned(c) || metadataDue(j, c) })
@@ -273,7 +272,7 @@ func (m *Machine) endRetention(j jobState, c *holdfastv1.Checkpoint) {
 	m.dropVersion(j, c.Id)
 }
 
-// kept returns the checkpoints that are retained.
+// `kept` returns the ids of the job's retained checkpoints.
 func kept(j jobState) (ids []uint64) {
 	for _, c := range j.History {
 		if c.Retained {

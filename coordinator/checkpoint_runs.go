@@ -10,7 +10,7 @@ import (
 )
 
 // ShortenHandles replaces the handles that an ack shares with its base checkpoint by references to runs of handles in the base
-// (rule F11). The parameter base is the result of BaseOf.
+// (rule F11). `base` is the result of BaseOf.
 func ShortenHandles(handles, base []*holdfastv1.StateHandle) (rest []*holdfastv1.StateHandle, runs []*internalv1.HandleRun) {
 	type part struct{ name, file string }
 	inBase := make(map[part]uint32, len(base))

@@ -6,9 +6,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask without a process restarts from the newest completed checkpoint. Its part of that checkpoint can therefore stand in for
-// it in the checkpoints that the rest of the job takes meanwhile. This is consistent because no record moves between regions, and
-// the subtasks of a region are lost together.
+// A subtask without a process restarts from the newest completed checkpoint. The subtask's part of that checkpoint can therefore
+// serve as a stand-in in the checkpoints that the rest of the job takes meanwhile. This is consistent because no record moves
+// between regions, and the subtasks of a region are lost together.
 
 // StandIns returns, by subtask id, the earlier snapshot parts that stand in for subtasks without a process. It returns none if the
 // other subtasks cannot take a checkpoint without the missing ones.
@@ -51,8 +51,8 @@ func (m *Machine) absentFrom(j jobState, c *internalv1.BeginCheckpoint) map[uint
 	return StandIns(j, m.ClusterVersion())
 }
 
-// ackAbsent uses an absent subtask's part of the newest completed checkpoint as its part of the pending checkpoint. The subtask's
-// attempt cannot be resumed afterwards.
+// ackAbsent uses an absent subtask's part of the newest completed checkpoint as the subtask's part of the pending checkpoint. The
+// subtask's attempt cannot be resumed afterwards.
 func (m *Machine) ackAbsent(index uint64, ref SubtaskRef, part *holdfastv1.SubtaskAck, timeMs int64) {
 	j, st := ref.Job, ref.Subtask
 	if st.InstanceId != "" {
@@ -74,7 +74,7 @@ func (m *Machine) ackAbsent(index uint64, ref SubtaskRef, part *holdfastv1.Subta
 	st.FlushedBytes = 0
 }
 
-// eventTimeOf returns the event times of an earlier checkpoint, without its durations.
+// eventTimeOf returns the event times of an earlier checkpoint, without the checkpoint's durations.
 func (m *Machine) eventTimeOf(t *holdfastv1.SubtaskCheckpointTimes) *holdfastv1.SubtaskCheckpointTimes {
 	if !m.Has(feature.DataTime) || t == nil || t.WatermarkMs == nil {
 		return nil

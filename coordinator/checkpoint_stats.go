@@ -33,7 +33,7 @@ func addStat(s *holdfastv1.StatsSummary, v uint64) {
 	s.Sum += v
 }
 
-// sectionBytes returns the size of keys and values of a flush.
+// sectionBytes returns the total size of the keys and values in a flush.
 func sectionBytes(sections []*holdfastv1.FlushSection) (n uint64) {
 	for _, s := range sections {
 		n += uint64(len(s.Keys) + len(s.Values))
@@ -41,8 +41,7 @@ func sectionBytes(sections []*holdfastv1.FlushSection) (n uint64) {
 	return n
 }
 
-// missingAcks names the subtasks that have not acked a checkpoint which is not
-// completed.
+// missingAcks lists the subtasks that have not acked an incomplete checkpoint.
 func missingAcks(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.SubtaskName) {
 	if c.Status == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
 		return nil

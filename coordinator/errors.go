@@ -8,7 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Failure builds the error record for a final refusal: sending the same request again gives the same answer. kv are metadata pairs.
+// Failure builds the error record for a final refusal: sending the same request again gives the same answer. `kv` holds metadata as
+// key-value pairs.
 func Failure(reason holdfastv1.ErrorReason, message string, kv ...string) *holdfastv1.Error {
 	e := &holdfastv1.Error{Reason: reason, Message: message, Outcome: holdfastv1.Outcome_OUTCOME_FINAL}
 	if len(kv) > 0 {
@@ -31,7 +32,7 @@ func notApplied(reason holdfastv1.ErrorReason, message string, kv ...string) *ho
 	return e
 }
 
-// maxQuoted is longer than any valid name of a job, an operator or a state.
+// maxQuoted is the length at which Quote truncates text. It exceeds the length of any valid job, operator or state name.
 const maxQuoted = 128
 
 // Quote quotes a client's text for a message, and shortens it if it is long.

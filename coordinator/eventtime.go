@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// EventTime reports whether a job uses event time. Either all of its sources have a watermark strategy, or none has.
+// EventTime reports whether a job uses event time. Either all of its sources have a watermark strategy, or none does.
 func EventTime(s *holdfastv1.JobSpec) bool {
 	return slices.ContainsFunc(s.GetOperators(), func(o *holdfastv1.Operator) bool { return o.Watermarks != nil })
 }
@@ -39,16 +39,17 @@ type RestoredTime struct {
 	// PassedWatermark and PassedDataTime are the times that had reached every operator of the chain. They are earlier than the
 	// chain's own times if timers were still due.
 	PassedWatermark, PassedDataTime int64
-	// Newest has the highest timestamp of each split, in the order of Assign.splits.
+	// Newest holds the highest timestamp of each split, in the order of Assign.splits.
 	Newest []int64
-	// MaxIdleLag is 0 if data time is simply the watermark. Settles is set if time moves to the newest split after a minute of silence.
+	// MaxIdleLag is 0 if data time is simply the watermark. Settles is set if event time advances to the newest split's time after
+	// a minute of silence.
 	MaxIdleLag time.Duration
 	Settles    bool
-	// Lists is set for a source of files, and ListingInterval is 0 unless that source is watched.
+	// Lists is set for a file source. ListingInterval is 0 unless that source watches for new files.
 	Lists           bool
 	ListingInterval time.Duration
-	// ClosesAtEnd is set if the chain has a window or a join that cannot be kept for a next run, and KeepsAtEnd is set if the job
-	// has a window or a join that can be kept.
+	// ClosesAtEnd is set if the chain has a window or a join that cannot be kept for a later run. KeepsAtEnd is set if the job has
+	// a window or a join that can be kept.
 	ClosesAtEnd, KeepsAtEnd bool
 	// HasOwnTimers is set if a function of the job has event-time timers that follow the watermark.
 	HasOwnTimers bool
@@ -101,7 +102,7 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 }
 
 // restoredTimes returns the earliest restored times among the operators of a chain. If the chain receives the output of timers that
-// were still due, it starts from the time that this output had reached.
+// were still due, the chain starts from the time that this output had reached.
 func restoredTimes(r *internalv1.Restore, chain []string, afterTimers bool) (watermark, data int64) {
 	watermark, data = math.MaxInt64, math.MaxInt64
 	for _, uid := range chain {
@@ -133,7 +134,8 @@ func passedTimes(r *internalv1.Restore, chain []string) (watermark, data int64) 
 	return watermark, data
 }
 
-// followsTimers reports whether an operator is downstream of one with timers. Timers of another branch emit nothing that it has to wait for.
+// followsTimers reports whether an operator is downstream of an operator with timers. Timers in another branch emit nothing that
+// the operator has to wait for.
 func followsTimers(s *holdfastv1.JobSpec, uid string) bool {
 	upstream := map[string]bool{uid: true}
 	for _, o := range slices.Backward(s.Operators) {
@@ -164,7 +166,7 @@ func firedThrough(j jobState, chain []string) int64 {
 	return through
 }
 
-// dataTimeOr returns a stored data time, which is absent where it equals the watermark.
+// dataTimeOr returns the stored data time, or `watermark` if none is stored. A data time that equals the watermark is not stored.
 func dataTimeOr(data *int64, watermark int64) int64 {
 	if data == nil {
 		return watermark
@@ -172,8 +174,9 @@ func dataTimeOr(data *int64, watermark int64) int64 {
 	return *data
 }
 
-// DataTimeOf returns the data time of a chain at a checkpoint, or nil if it equals LeastWatermark. For a source the slowest subtask counts,
-// because subtasks read different splits. For other chains the fastest counts, because it may already have dropped windows.
+// DataTimeOf returns the data time of a chain at a checkpoint, or nil if it equals LeastWatermark. For a source, the slowest
+// subtask determines the result, because subtasks read different splits. For other chains the fastest subtask does, because that
+// subtask may already have dropped windows.
 func DataTimeOf(c *holdfastv1.Checkpoint, head string, source bool) *int64 {
 	watermark := LeastWatermark(c, head)
 	if watermark == nil {
@@ -195,8 +198,9 @@ func DataTimeOf(c *holdfastv1.Checkpoint, head string, source bool) *int64 {
 	return &data
 }
 
-// LeastWatermark returns the watermark of a chain's slowest subtask at a checkpoint, or nil if no subtask reported one. Finished subtasks
-// report none, since they were at the end of time. If subtasks have kept their windows at the end of the input, the fastest of those counts.
+// LeastWatermark returns the watermark of a chain's slowest subtask at a checkpoint, or nil if no subtask reported one. Finished
+// subtasks report none, since they were at the end of time. If subtasks have kept their windows at the end of the input, the
+// fastest of those subtasks determines the result.
 func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 	if kept, _ := keptAtEnd(c, head); kept != nil {
 		return kept
@@ -209,8 +213,9 @@ func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 	return least
 }
 
-// ReachedBy returns the event time that an operator had certainly reached at a checkpoint, or nil if that equals its chain's. The two can
-// differ, because a watermark counts for the chain on arrival, but reaches an operator only after the timers upstream have fired.
+// ReachedBy returns the event time that an operator had certainly reached at a checkpoint, or nil if that time equals the chain's
+// event time. The two can differ, because a watermark counts for the chain on arrival, but reaches an operator only after the
+// timers upstream have fired.
 func ReachedBy(c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []string, uid string) *holdfastv1.ReachedTime {
 	before := chain[:max(slices.Index(chain, uid), 0)]
 	if !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return hasTimers(o) && slices.Contains(before, o.Uid) }) {
@@ -228,7 +233,7 @@ func ReachedBy(c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []strin
 	return least
 }
 
-// HasOwnTimers reports whether an operator is a function of the program with event timers.
+// HasOwnTimers reports whether an operator is a user function with event-time timers.
 func HasOwnTimers(o *holdfastv1.Operator) bool {
 	return o.Definition == nil && slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == "$event-time" }) &&
 		!slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == DataTimers })
@@ -265,8 +270,8 @@ func forgetTime(c *holdfastv1.Checkpoint) {
 	}
 }
 
-// FollowsSinks reports whether a source of a job takes its event time from one of the job's sinks. Acknowledgements then carry the watermark
-// that was passed on.
+// FollowsSinks reports whether a source of a job takes its event time from one of the job's sinks. Acknowledgements then carry the
+// emitted watermark.
 func (view *View) FollowsSinks(jobID string) bool {
 	return slices.ContainsFunc(view.byID[jobID].GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Watermarks.GetFollowsSink() != "" })
 }
@@ -280,8 +285,9 @@ type SinkTime struct {
 	Idle, Settled, Vacant bool
 }
 
-// WrittenTimes returns, for each subtask of a sink, the watermark that it had passed on at the newest completed checkpoint whose output is
-// published. Later output is not older, unless it is late. The result is nil if there is no such checkpoint.
+// WrittenTimes returns, for each subtask of a sink, the watermark that the subtask had emitted at the newest completed checkpoint
+// whose output is published. Later output has no earlier timestamps, except for late records. The result is nil if there is no such
+// checkpoint.
 func (view *View) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -310,14 +316,14 @@ func (view *View) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 	return times
 }
 
-// newestWritten returns the newest completed checkpoint whose output to a sink is fully published. The result named all reports
-// whether the sink has no unpublished output at all.
+// newestWritten returns the newest completed checkpoint whose output to a sink is fully published. `all` reports whether the sink
+// has no unpublished output at all.
 func newestWritten(j jobState, sinkUID string) (newest *holdfastv1.Checkpoint, all bool) {
 	waits := uint64(math.MaxUint64)
 	for _, s := range j.Sinks {
 		switch {
 		case s.OperatorUid != sinkUID || len(s.Units) == 0:
-		case s.Spec != nil: // taken over from another job: it comes before every checkpoint of this one
+		case s.Spec != nil: // output inherited from another job precedes every checkpoint of this job
 			return nil, false
 		default:
 			waits = min(waits, firstCheckpoint(s.Units[0]))
@@ -342,7 +348,7 @@ const WaitingForTimers = "waiting-for-timers"
 
 const defaultMaxIdleLag = 5 * time.Minute
 
-// hasDefinitions reports whether a job has a window or a join that describes itself.
+// hasDefinitions reports whether a job has a window or a join that carries an operator definition.
 func hasDefinitions(s *holdfastv1.JobSpec) bool {
 	return slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool { return o.Definition != nil })
 }
@@ -370,7 +376,7 @@ func maxIdleLag(s *holdfastv1.JobSpec) time.Duration {
 	return cmp.Or(time.Duration(s.MaxIdleLagMs)*time.Millisecond, defaultMaxIdleLag) + unseen
 }
 
-// completesPartitions reports whether an operator is a sink that marks partitions of time as complete, as files do with _SUCCESS.
+// completesPartitions reports whether an operator is a sink that marks time partitions as complete, as file sinks do with _SUCCESS.
 func completesPartitions(o *holdfastv1.Operator) bool {
 	return traits.OfSink(o.Sink).GetCompletesPartitions()
 }
@@ -380,7 +386,7 @@ func listingInterval(s *holdfastv1.SourceSpec) time.Duration {
 	return time.Duration(traits.OfSource(s).GetListingIntervalMs()) * time.Millisecond
 }
 
-// tableReaders returns the sources that feed the table of a join, and every operator after one of them.
+// tableReaders returns the sources that feed the table of a join, and every operator downstream of those sources.
 func tableReaders(s *holdfastv1.JobSpec) map[string]bool {
 	feeds := map[string]bool{}
 	for _, o := range slices.Backward(s.Operators) {
@@ -415,7 +421,7 @@ func feedsNewestRows(s *holdfastv1.JobSpec, uid string) bool {
 	return false
 }
 
-// markTables marks the inputs of a vertex that carry a table or whose senders wait for one.
+// markTables marks the inputs of a vertex that carry a table or whose senders wait for a table.
 func markTables(s *holdfastv1.JobSpec, inputs []EdgeView) {
 	reads := tableReaders(s)
 	for i := 0; reads != nil && i < len(inputs); i++ {

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// closedWindows returns which windows a job has discarded by a checkpoint, or had discarded before it started. A version with a
-// longer allowed lateness must not reopen them, because their results would contain only the new records.
+// closedWindows describes the windows that a job had discarded as of a checkpoint, including those discarded before the job
+// started. A version with a longer allowed lateness must not reopen them, because their results would contain only the new records.
 func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
 	times := continuedTimes(j, c, feature.WindowDefinitions.Version())
 	for _, o := range j.Spec.Operators {
@@ -49,7 +49,8 @@ func givenUpThrough(j jobState, times []*internalv1.RestoredTime, o *holdfastv1.
 	return through
 }
 
-// unstampedThrough returns the time up to which a window had emitted results without stamps before its job began, or nil.
+// unstampedThrough returns the time up to which a window had emitted results without stamps before its job began. It returns nil if
+// there were no such results.
 func unstampedThrough(j jobState, uid string) *int64 {
 	for _, before := range j.Restore.GetClosedWindows() {
 		if before.OperatorUid == uid {
@@ -59,8 +60,8 @@ func unstampedThrough(j jobState, uid string) *int64 {
 	return nil
 }
 
-// NoteUnstamped notes which results of some operators cannot be withdrawn, because their client did not stamp them. The restore must have
-// the times and the closed windows of the operators.
+// NoteUnstamped records which results of the given operators cannot be withdrawn, because their client did not stamp them. r must
+// already contain the operators' event times and closed windows.
 func NoteUnstamped(r *internalv1.Restore, operators ...*holdfastv1.Operator) {
 	for _, closed := range r.ClosedWindows {
 		unstamped := slices.ContainsFunc(operators, func(o *holdfastv1.Operator) bool {
@@ -104,7 +105,7 @@ func reopenWindows(j jobState) {
 	}
 }
 
-// closesAtEnd reports whether a chain has a window or a join that the end of the input must empty (rule U8).
+// closesAtEnd reports whether a chain has a window or a join that must be emptied at the end of the input (rule U8).
 func closesAtEnd(s *holdfastv1.JobSpec, chain []string) bool {
 	takes := takersOfWithdrawals(s)
 	return slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool {
@@ -112,13 +113,13 @@ func closesAtEnd(s *holdfastv1.JobSpec, chain []string) bool {
 	})
 }
 
-// keepsAtEnd reports whether a job has a window or a join that is kept for a next run.
+// keepsAtEnd reports whether a job has a window or a join that is kept for a later run.
 func keepsAtEnd(s *holdfastv1.JobSpec) bool {
 	takes := takersOfWithdrawals(s)
 	return !s.StrictTime && slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool { return ClosesByEventTime(o) && takes[o.Uid] })
 }
 
-// deadLetterSuffix ends the uids of the sinks that clients add for dead letters.
+// deadLetterSuffix is the uid suffix of the sinks that clients add for dead letters.
 const deadLetterSuffix = "-dead-letters"
 
 // takersOfWithdrawals returns the operators from which all paths lead through windows, joins and stateless functions to upsert sinks.
@@ -145,8 +146,8 @@ func takersOfWithdrawals(s *holdfastv1.JobSpec) map[string]bool {
 	return takes
 }
 
-// keptAtEnd returns the highest watermark with which a subtask of a chain has kept its windows at the end of the input, or nil. The
-// result named all reports whether every subtask with a watermark had reached the end of its input.
+// keptAtEnd returns the highest watermark at which any subtask of a chain kept its windows at the end of the input, or nil if none
+// did. `all` reports whether every subtask with a watermark had reached the end of its input.
 func keptAtEnd(c *holdfastv1.Checkpoint, head string) (watermark *int64, all bool) {
 	all = true
 	for _, a := range c.GetAcks() {

@@ -21,8 +21,8 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 		return refusal(err)
 	}
 	if made := m.byID[c.JobId]; made != nil && made.Spec.Name == spec.Name && made.SubmissionId == c.SubmissionId {
-		// This is a retry of an entry whose answer was lost. It gets the job that it created, whatever has happened to that job
-		// since.
+		// This is a retry of an entry whose answer was lost. Return the job that the original entry created, whatever has happened
+		// to that job since.
 		return &internalv1.CommandResult{JobId: made.JobId}
 	}
 	if r := m.judgeName(c, spec); r != nil {
@@ -80,7 +80,7 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 	}
 	j.Release, j.Difference, j.Rescales = c.Release, c.Difference, m.rescales(c, cur, spec)
 	if !j.Rescales {
-		// A savepoint that the program names applied only to the first generation.
+		// If the program names a savepoint, that savepoint applied only to the first generation.
 		was := m.earlierVersion(cur, spec, c.Release)
 		j.Fresh = c.Fresh && was == nil // the program's environment keeps asking for a fresh start
 		j.StandsIn = was != nil && m.standsIn(cur, was)
@@ -89,7 +89,8 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 	return m.add(j)
 }
 
-// submitted returns the new job for a submission. It inherits the parallelism overrides of the previous job, if there is one.
+// `submitted` returns the new job for a submission. The new job inherits the parallelism overrides of the previous job, if there is
+// one.
 func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, before jobState) jobState {
 	if !m.Has(feature.LiveRescale) {
 		return m.newJob(c, spec)
@@ -114,7 +115,7 @@ func (m *Machine) newJob(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) jobS
 	}
 }
 
-// add adds a new job to the state.
+// `add` adds a new job to the machine's state.
 func (m *Machine) add(j jobState) *internalv1.CommandResult {
 	makeSinks(j)
 	m.numberSubtasks(j)
@@ -145,8 +146,8 @@ func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfas
 	return spec, nil
 }
 
-// judgeName answers a submission whose name is already known: it joins the live job, or is refused if the name may not be reused.
-// It returns nil if a new job may take the name.
+// judgeName answers a submission whose name is already known. The submission either joins the live job, or is refused if the name
+// may not be reused. judgeName returns nil if a new job may take the name.
 func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *internalv1.CommandResult {
 	if old := m.byName[spec.Name]; old != nil {
 		switch {
@@ -199,7 +200,7 @@ func (m *Machine) applyCancel(index uint64, c *internalv1.CancelJob) *internalv1
 	return res
 }
 
-// successor returns the job that has taken over from j, directly or through others, and j itself if none has.
+// `successor` returns the job that has taken over from j, directly or indirectly. It returns j itself if no job has.
 func (m *Machine) successor(j jobState) jobState {
 	for range m.jobs {
 		next := m.byID[j.GetReplacedByJobId()]
@@ -251,9 +252,9 @@ func continueJob(j jobState) {
 	j.FailedInARow = 0
 }
 
-// gapOf returns the position at which to resume after an OFFSET_OUT_OF_RANGE failure. If the client reports the kind of gap, it
-// finds that position itself (protocol 4.8), and the result names no split. Such a client restarts from a checkpoint, and records
-// that the state lacks may still exist before the position in the failure.
+// gapOf returns the position at which to resume after an OFFSET_OUT_OF_RANGE failure. If the client reports the kind of gap, the
+// client finds that position itself (protocol 4.8), and the result names no split. Such a client restarts from a checkpoint, so
+// records that are missing from the state may still exist before the position given in the failure.
 func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	switch {
 	case e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE:
@@ -269,8 +270,7 @@ func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	return &holdfastv1.Position{Topic: e.Metadata["topic"], Partition: uint32(part), NextOffset: first, LeaderEpoch: -1}
 }
 
-// suspend stops a job and keeps its checkpoints. The parameter keep, if set, is a subtask whose attempt must continue to receive
-// its refusal.
+// `suspend` stops a job and keeps its checkpoints. `keep`, if set, is a subtask whose attempt must continue to receive its refusal.
 func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *holdfastv1.Error) {
 	m.abortPending(j, reason, 0)
 	done := FinishedForGood(j)
@@ -331,7 +331,7 @@ func (m *Machine) settleReplaced(j jobState) {
 	}
 }
 
-// settleStatus derives CREATED, RUNNING and RESTARTING from the subtasks.
+// settleStatus sets the job's status to CREATED, RUNNING or RESTARTING, based on its subtasks.
 func (m *Machine) settleStatus(j jobState) {
 	if !Assignable(j.Status) {
 		return

@@ -14,8 +14,9 @@ import (
 // A job can start from another job of the same cluster without a savepoint. The log holds the other job's positions, output and
 // state handles and, with the memory backend, the state itself. All of this is kept until the new job has its own checkpoint.
 
-// restoreOfJob returns the restore point for a job that continues j from a completed checkpoint; 0 means the newest. If j has no
-// checkpoint, the result is j's own restore point or, failing that, empty state with the recorded starting offsets.
+// restoreOfJob returns the restore point for a job that continues j from the given completed checkpoint. A `checkpoint` of 0 means
+// the newest. If j has no checkpoint, the result is j's own restore point or, failing that, empty state with the recorded starting
+// offsets.
 func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfastv1.Error) {
 	c := completedCheckpoint(j)
 	if checkpoint != 0 {
@@ -51,8 +52,9 @@ func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	return r, nil
 }
 
-// ToContinue returns what a job must be compatible with in order to continue an ended job. That is a checkpoint of the ended job (0
-// means the newest) or, if there is none, its specification. It also returns the checkpoint that the ended job itself started from.
+// ToContinue returns the snapshots that a job must be compatible with in order to continue an ended job. The result contains a
+// checkpoint of the ended job (0 means the newest) or, if there is none, the ended job's specification. It also contains the
+// checkpoint that the ended job itself started from.
 func (view *View) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *holdfastv1.Error) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -118,8 +120,8 @@ func continuedPositions(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1
 	return out
 }
 
-// continueFrom makes j start from r, which restoreOfJob built from the ended job in the parameter from. No subtask of j may have
-// been assigned yet.
+// continueFrom makes j start from r, which restoreOfJob built from the ended job `from`. It must be called before any subtask of j
+// is assigned.
 func (m *Machine) continueFrom(j, from jobState, r *internalv1.Restore) {
 	if !j.Fresh {
 		m.keepFlyingEdges(j, r)
@@ -178,8 +180,8 @@ func everAssigned(j jobState) (yes bool) {
 	return yes
 }
 
-// originOf returns the id of the ended job whose state j still needs, or "". The state is needed as long as j, or a job that
-// continues j, would start from it.
+// originOf returns the id of the ended job whose state j still needs, or "" if there is none. The state is needed as long as j, or
+// a job that continues j, would start from it.
 func originOf(j jobState) string {
 	if id := j.Restore.GetFrom().GetJob(); id != "" && (!Ended(j.Status) || j.StateKept) && beginsFromRestore(j) {
 		return id
@@ -242,7 +244,7 @@ func stateDropped(j jobState) *holdfastv1.Error {
 		fmt.Sprintf("the state of job %q (%s), which is %s, is no longer kept", j.Spec.Name, j.JobId, statusName(j.Status)), "job_id", j.JobId)
 }
 
-// checkContinued refuses to continue a job that another job already continues. It also refuses while that other job has unpublished
+// checkContinued refuses to continue a job that another job already continues. It also refuses while the other job has unpublished
 // output, which would appear after the new job's output.
 func (m *Machine) checkContinued(r *internalv1.Restore, from jobState) *holdfastv1.Error {
 	for _, heir := range m.jobs {

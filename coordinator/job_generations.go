@@ -13,18 +13,18 @@ import (
 )
 
 // Each version of a program under one name is a generation, which is a separate job. One generation is active and owns the name.
-// One more, the candidate, may wait to take over; none of its subtasks is assigned yet. DESIGN.md has the rules.
+// One more, the candidate, may wait to take over; none of its subtasks is assigned yet. See DESIGN.md for the rules.
 
 // MaxGenerations is how many earlier generations of a live job are remembered.
 const MaxGenerations = 10
 
-// GenerationOf returns the generation of a job. Jobs from cluster versions below 4 have no number.
+// GenerationOf returns a job's generation number. Jobs from cluster versions below 4 have no number.
 func GenerationOf(j jobState) uint32 { return max(j.GetGeneration(), 1) }
 
 // IsWaitingCandidate reports whether a job is a candidate that may still take over.
 func IsWaitingCandidate(j jobState) bool { return j.Candidate && !Ended(j.Status) }
 
-// CandidateOf finds the candidate that is to take over from a job, nil if there is none.
+// CandidateOf returns the candidate that is waiting to take over from a job, or nil if there is none.
 func (view *View) CandidateOf(j jobState) jobState {
 	for _, x := range view.jobs {
 		if x.ReplacesJobId == j.JobId && IsWaitingCandidate(x) {
@@ -34,7 +34,7 @@ func (view *View) CandidateOf(j jobState) jobState {
 	return nil
 }
 
-// generationsOf lists the generations of the job cur, oldest first.
+// generationsOf lists the generations of the job `cur`, oldest first.
 func (view *View) generationsOf(cur jobState) (out []jobState) {
 	related := map[string]bool{cur.JobId: true}
 	for i := len(view.jobs) - 1; i >= 0; i-- { // a job is always created after the job that it replaces
@@ -50,8 +50,8 @@ func (view *View) generationsOf(cur jobState) (out []jobState) {
 	return out
 }
 
-// sameVersion reports whether a submission has the same version as a job. Older clients send no release; unless exact is set, only
-// the specification is compared then.
+// sameVersion reports whether a submission has the same version as a job. Older clients send no release. In that case only the
+// specification is compared, unless `exact` is set.
 func (m *Machine) sameVersion(j jobState, spec *holdfastv1.JobSpec, release string, exact bool) bool {
 	known := exact || j.Release != "" && release != ""
 	return (!known || j.Release == release) && m.sameProgram(j.Spec, spec)
@@ -92,8 +92,8 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 	return nil
 }
 
-// follow numbers a new job as the generation after the last ended job, or as the same generation if the version is unchanged. The
-// earlier generations serve to recognize outdated processes.
+// `follow` assigns a generation number to the new job j. It uses the number after that of the last ended job, or the same number if
+// the version is unchanged. The earlier generations are used to recognize outdated processes.
 func (m *Machine) follow(j, last jobState) {
 	switch {
 	case last == nil:
@@ -135,8 +135,8 @@ func (m *Machine) standsIn(cur, was jobState) bool {
 	return slices.ContainsFunc(m.generationsOf(cur), func(x jobState) bool { return m.rankOf(cur, x) > rank })
 }
 
-// standBy refuses a replaced version as long as a higher-ranked version has processes, so that restarting an old process changes
-// nothing. It records that the replaced version is standing by.
+// standBy refuses a submission of a replaced version as long as a higher-ranked version has processes, so that restarting an old
+// process changes nothing. It records that the replaced version is standing by.
 func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *internalv1.CommandResult {
 	rank := m.rankOf(cur, was)
 	for _, other := range []jobState{next, cur} {
@@ -166,7 +166,7 @@ func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *int
 	return refusal(e)
 }
 
-// givenUp returns the name of a state that an earlier generation has but the current one lacks, or "".
+// givenUp returns the name of a state that an earlier generation declares but the current one does not, or "" if there is none.
 func givenUp(was, cur jobState) string {
 	has := map[string]bool{}
 	for _, o := range cur.Spec.Operators {
@@ -207,8 +207,8 @@ func (m *Machine) earlierVersion(cur jobState, spec *holdfastv1.JobSpec, release
 	return nil
 }
 
-// superseded returns the error that tells a process of another version to stand by. The error says if that version failed its
-// trial: the process must then not report itself ready, or the deployment would continue and stop the processes that work.
+// `superseded` returns the error that tells a process of another version to stand by. The error says whether that version failed
+// its trial. If so, the process must not report itself ready, or the deployment would continue and stop the working processes.
 func superseded(by, was jobState) *holdfastv1.Error {
 	name := by.Spec.Name
 	kv := []string{"job_id", by.JobId, "generation", fmt.Sprint(GenerationOf(by))}
@@ -292,7 +292,7 @@ func (m *Machine) applyLockJob(index uint64, c *internalv1.LockJob) *internalv1.
 	return res
 }
 
-// working returns the active generation of a job. The id may also be that of an earlier generation.
+// `working` returns the active generation of a job. The id may also belong to an earlier generation.
 func (m *Machine) working(id string) (jobState, *holdfastv1.Error) {
 	j := m.byID[id]
 	if j == nil {
@@ -354,7 +354,8 @@ func (m *Machine) thenIsThere(j jobState) bool {
 	}
 }
 
-// rollbackTo finds an earlier generation by its number. 0 means the newest generation of another version that ran successfully.
+// rollbackTo finds an earlier generation by its number. A number of 0 means the newest generation of another version that ran
+// successfully.
 func (m *Machine) rollbackTo(cur jobState, number uint32) (was jobState, e *holdfastv1.Error) {
 	shown := ""
 	for _, j := range m.generationsOf(cur) {

@@ -14,9 +14,9 @@ import (
 // by itself keeps them until the next run of its program has a checkpoint.
 
 const (
-	// MaxKeptStates is how many ended jobs keep their state.
+	// MaxKeptStates is the maximum number of ended jobs whose state is kept.
 	MaxKeptStates = 128
-	// maxKeptBytes limits the total size in the log of all kept states except the newest.
+	// maxKeptBytes limits the total space that kept states take up in the log, not counting the newest one.
 	maxKeptBytes = 256 << 20
 )
 
@@ -51,8 +51,8 @@ func (m *Machine) completeEnd(j jobState, timeMs int64) {
 	ForSubtasks(j, func(v vertexState, st subtaskState) { m.ackFinished(SubtaskRef{j, v, st}, timeMs) })
 }
 
-// leavesAnything reports whether there is something that another job could continue: a checkpoint, what the job itself began
-// from, or the offsets at which its sources began.
+// leavesAnything reports whether j leaves anything that another job could continue from: a checkpoint, j's own restore point, or
+// the starting offsets of j's sources.
 func (m *Machine) leavesAnything(j jobState) bool {
 	r, e := m.restoreOfJob(j, 0)
 	return e == nil && (r.CheckpointId != 0 || len(r.Positions) > 0)
@@ -80,7 +80,7 @@ func (m *Machine) boundKept(newest jobState) {
 	}
 }
 
-// keptBytes returns the size in the log of a job's retained checkpoints.
+// keptBytes returns the number of bytes that a job's retained checkpoints take up in the log.
 func keptBytes(j jobState) (n uint64) {
 	for _, c := range j.History {
 		if !c.Retained {
@@ -114,8 +114,8 @@ func (m *Machine) worthOfState(j jobState) int {
 	return 1
 }
 
-// KeepsUntilNextRun reports whether the state of an ended job stays until the next run of its program, which may be a day later. That holds
-// for a bounded job that finished or failed.
+// KeepsUntilNextRun reports whether the state of an ended job is kept until the next run of its program, which may be a day later.
+// That holds for a bounded job that finished or failed.
 func (view *View) KeepsUntilNextRun(j jobState) bool {
 	if ranOut(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && hasEnd(j) {
 		return true
@@ -124,7 +124,7 @@ func (view *View) KeepsUntilNextRun(j jobState) bool {
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && from != nil && from.Spec.Name == j.Spec.Name && view.KeepsUntilNextRun(from)
 }
 
-// hasEnd reports whether the sources of a job come to an end by themselves.
+// hasEnd reports whether a job's sources are bounded.
 func hasEnd(j jobState) bool {
 	ends := false
 	for _, v := range j.Vertices {
@@ -149,7 +149,7 @@ func (m *Machine) dropState(j jobState) {
 	m.touch(j)
 }
 
-// purge drops all state of a job and of its earlier versions.
+// `purge` drops all state of a job and of its earlier versions.
 func (m *Machine) purge(j jobState) {
 	for before := m.byID[j.ReplacesJobId]; before != nil && m.Has(feature.PurgeGenerations); before = m.byID[before.ReplacesJobId] {
 		m.dropState(before)

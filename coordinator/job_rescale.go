@@ -14,12 +14,12 @@ import (
 )
 
 // The parallelism of a job is not part of its program's version. A rescale is a take-over within one generation: a new job gets the
-// old job's specification, and the old job's processes join it. DESIGN.md has the rules.
+// old job's specification, and the old job's processes join the new job. See DESIGN.md for the rules.
 
-// maxDeclaredBy is how many submissions that declared a parallelism are remembered.
+// maxDeclaredBy is the maximum number of submissions whose declared parallelism a job remembers.
 const maxDeclaredBy = 32
 
-// OverrideOf finds the override of an operator, nil for none.
+// OverrideOf returns the parallelism override of an operator, or nil if there is none.
 func OverrideOf(list []*holdfastv1.ParallelismOverride, uid string) *holdfastv1.ParallelismOverride {
 	for _, x := range list {
 		if x.OperatorUid == uid {
@@ -37,7 +37,7 @@ func DeclaredBy(j jobState, o *holdfastv1.Operator) uint32 {
 	return o.Parallelism
 }
 
-// Declared returns the specification of a job as its program has submitted it.
+// Declared returns a job's specification as the program submitted it, without the overrides.
 func Declared(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOverride) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {
@@ -103,7 +103,7 @@ func keptOverrides(spec *holdfastv1.JobSpec, before []*holdfastv1.ParallelismOve
 	return out
 }
 
-// shape returns a specification without the fields that depend only on the parallelism.
+// `shape` returns a specification without the fields that depend only on the parallelism.
 func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	traits.Drop(out)
@@ -111,7 +111,7 @@ func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 		o.Parallelism, o.StartsChain, o.AutoParallelism = 0, false, false
 		for _, in := range o.Inputs {
 			if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_REBALANCE {
-				in.Partitioning = holdfastv1.Partitioning_PARTITIONING_FORWARD // the program may have submitted it as FORWARD
+				in.Partitioning = holdfastv1.Partitioning_PARTITIONING_FORWARD // the program may have submitted this input as FORWARD
 			}
 		}
 	}
@@ -127,7 +127,7 @@ func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
 	return SameShape(a, b)
 }
 
-// SameShape reports whether two specifications are equal but for their parallelism and traits.
+// SameShape reports whether two specifications are equal except for their parallelism and traits.
 func SameShape(a, b *holdfastv1.JobSpec) bool {
 	return len(a.Operators) == len(b.Operators) && proto.Equal(shape(a), shape(b))
 }
@@ -142,8 +142,8 @@ func declaresAlike(j jobState, spec *holdfastv1.JobSpec) bool {
 	return true
 }
 
-// declaration returns a key that identifies a submission and the parallelism that it declares. Submissions without an id cannot be
-// distinguished.
+// `declaration` returns a key that identifies a submission and the parallelism that it declares. Submissions without an id cannot
+// be distinguished.
 func declaration(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) string {
 	if c.SubmissionId == "" {
 		return ""
@@ -185,12 +185,12 @@ func (m *Machine) joinedBy(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cu
 	})
 }
 
-// rescales reports whether a submission that joins no job is the active version with another parallelism.
+// `rescales` reports whether a submission that joins no job is the active version with a different parallelism.
 func (m *Machine) rescales(c *internalv1.SubmitJob, cur jobState, spec *holdfastv1.JobSpec) bool {
 	return m.Has(feature.LiveRescale) && !c.Fresh && m.sameVersion(cur, spec, c.Release, false)
 }
 
-// applyRescale makes a candidate that is the same version at another parallelism.
+// applyRescale creates a candidate that has the same version as the job but a different parallelism.
 func (m *Machine) applyRescale(index uint64, c *internalv1.RescaleJob) *internalv1.CommandResult {
 	key := requestKey("rescale", c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -274,7 +274,7 @@ func wasRescaled(old, by jobState) bool {
 	return by != nil && old.ReplacedByJobId == by.JobId && by.ReplacesJobId != old.JobId
 }
 
-// scaling describes the changes of parallelism that a rescaling candidate makes.
+// `scaling` describes the parallelism changes that a rescaling candidate makes.
 func scaling(j, cur jobState) string {
 	var changes []string
 	for i, o := range j.Spec.Operators {
@@ -285,7 +285,7 @@ func scaling(j, cur jobState) string {
 	return "the job is rescaled: " + strings.Join(changes, ", ")
 }
 
-// OwnParallelism lists the operators of a job whose parallelism the program sets by itself.
+// OwnParallelism lists the operators of a job whose parallelism the program sets explicitly.
 func (view *View) OwnParallelism(jobID string) []string {
 	return slices.Clone(view.byID[jobID].GetOwnParallelism())
 }

@@ -8,7 +8,7 @@ import (
 // failedAt holds the facts that a restart strategy needs about a failure.
 type failedAt struct {
 	nowMs int64
-	// jitter is in [-1, 1) and comes with the command.
+	// `jitter` is in [-1, 1), and is supplied by the command.
 	jitter float64
 	// backingOff is set if another subtask of the job is already waiting for its restart.
 	backingOff bool
@@ -48,8 +48,9 @@ func rateDelay(r *internalv1.RestartState, s *holdfastv1.FailureRate, nowMs int6
 	return s.DelayMs, true
 }
 
-// exponentialDelay implements the exponential-delay strategy of Flink 1.19. A failure while another subtask waits to restart shares
-// that restart. Running for the reset threshold after a restart resets the attempts and the delay.
+// exponentialDelay implements the exponential-delay strategy of Flink 1.19. If a subtask fails while another one is waiting to
+// restart, the two share that restart. Once the job has run for the reset threshold after a restart, the attempt count and the
+// delay are reset.
 func exponentialDelay(r *internalv1.RestartState, s *holdfastv1.ExponentialDelay, at failedAt) (uint64, bool) {
 	// If the clock went backwards, the remaining wait is unknown.
 	if at.backingOff && at.nowMs >= r.LastFailureMs && at.nowMs <= r.NotBeforeMs {

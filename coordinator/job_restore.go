@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxRestoredID is the highest checkpoint id that can be restored. It leaves ids for the new job's checkpoints.
+// maxRestoredID is the highest checkpoint id that can be restored. The limit leaves enough ids for the new job's checkpoints.
 const maxRestoredID = 1 << 62
 
 // checkRestore refuses a snapshot that another job owns. The node that read the snapshot has already validated its contents.
@@ -42,9 +42,9 @@ func (m *Machine) checkRestore(r *internalv1.Restore) *holdfastv1.Error {
 	return m.checkOutputMode(r)
 }
 
-// SnapshotNeeded returns the reason why a snapshot in a directory may not be deleted, or nil. A checkpoint is needed while the job that wrote
-// it (owner) runs. Any snapshot is needed while a job restored from it owns it, has no checkpoint of its own yet, or has yet to publish its
-// output.
+// SnapshotNeeded returns the reason why the snapshot at `path` may not be deleted, or nil. A checkpoint is needed while `owner`,
+// the job that wrote it, is running. Any snapshot is also needed by a job that was restored from it, as long as that job owns the
+// snapshot, has no checkpoint of its own, or has yet to publish the snapshot's output.
 func (view *View) SnapshotNeeded(path, owner string) *holdfastv1.Error {
 	for _, j := range view.jobs {
 		why := ""
@@ -81,8 +81,8 @@ func subsumeRestored(j jobState) {
 }
 
 // beginRestore chooses the state that a new attempt starts from. With checkpoints, that is the newest completed checkpoint, or the
-// job's restore point if there is none yet. Without checkpoints, attempts start from the restore point until one has loaded it.
-// Later attempts use the current state, and the positions of a savepoint if the job is paused at one.
+// job's restore point if there is none yet. Without checkpoints, attempts start from the restore point until one of them has loaded
+// that point. Later attempts use the current state, and the positions of a savepoint if the job is paused at one.
 func (m *Machine) beginRestore(index uint64, ref SubtaskRef) {
 	st, j := ref.Subtask, ref.Job
 	st.LoadedChunks = 0
@@ -102,8 +102,8 @@ func (m *Machine) beginRestore(index uint64, ref SubtaskRef) {
 	}
 }
 
-// applyLoad applies one chunk of a subtask's initial state. For a backend on hosts there is only a final, empty chunk, which says
-// that the state is open.
+// applyLoad applies one chunk of a subtask's initial state. For a backend that keeps state on hosts, there is only a final, empty
+// chunk, which says that the state is open.
 func (m *Machine) applyLoad(index uint64, c *internalv1.LoadState) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	st := ref.Subtask

@@ -11,7 +11,7 @@ import (
 
 // Starting a program again reuses the name of its ended job. The new job continues with both the state and the positions of the old
 // one, never with only one of them. Because a supervisor may restart a program blindly, a plain start never revives a job that the
-// user has ended, and never starts empty where there used to be state. docs/operations.md has the table.
+// user has ended, and never starts empty where there used to be state. See the table in docs/operations.md.
 
 // judgeEnded refuses a submission under the name of an ended job, or returns nil if a new job may start. j is nil if only the name
 // is remembered.
@@ -41,8 +41,8 @@ func (view *View) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j
 	return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_TERMINATED, why, "job_id", n.JobId, "status", status))
 }
 
-// rejoinsFinished reports whether a submission comes from a process that its run has restarted after the job finished. The process joins that
-// job, because it may still have to deliver output, or wait for it.
+// rejoinsFinished reports whether a submission comes from a process that its run has restarted after the job finished. The process
+// joins that job, because the process may still have to deliver output or wait for its delivery.
 func (m *Machine) rejoinsFinished(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, j jobState) bool {
 	return c.SubmissionId != "" && c.SubmissionId == j.SubmissionId && ranOut(j) && m.sameVersion(j, spec, c.Release, false) &&
 		slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return exactlyOnce(o) && Gathered(o.Sink) })
@@ -67,12 +67,12 @@ func leftNothing(j jobState) bool {
 	return j.LatestCompleted == 0 && j.Restore == nil && len(continuedPositions(j, nil)) == 0
 }
 
-// endedName returns the summary of a job that is kept after its record is forgotten.
+// endedName returns the summary that remains of a job after the job's record is forgotten.
 func endedName(j jobState) *internalv1.EndedName {
 	return &internalv1.EndedName{Name: j.Spec.Name, SubmissionId: j.SubmissionId, JobId: j.JobId, Status: j.Status}
 }
 
-// lastOf returns the newest job of a name, if it has ended and is remembered.
+// lastOf returns the newest job with the given name, provided that the job has ended and is still remembered.
 func (view *View) lastOf(name string) jobState {
 	if j := view.byName[name]; j != nil && Ended(j.Status) {
 		return j
@@ -80,8 +80,8 @@ func (view *View) lastOf(name string) jobState {
 	return nil
 }
 
-// continuesLast reports whether a submission without an explicit starting point continues the last job of its name. A savepoint
-// that the program has named since its first run is ignored, because it is merely left over in the program's environment.
+// continuesLast reports whether a submission without an explicit starting point continues the last job with the same name. A
+// savepoint that the program has named since its first run is ignored, because it is merely left over in the program's environment.
 func (view *View) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	path := c.Restore.GetFrom().GetPath()
 	named := path != "" && (c.SubmissionId != "" || path != last.GetNamedSavepoint()) || c.Restore.GetFrom().GetJob() != ""
@@ -98,8 +98,8 @@ func (view *View) WouldContinue(c *internalv1.SubmitJob) string {
 	return last.JobId
 }
 
-// withoutGroups reports whether a new job starts without the earlier state of its name, by choice or because that state is gone.
-// The offsets committed to its consumer group then do not match its state.
+// withoutGroups reports whether a new job starts without the state of the previous job of that name, by choice or because that
+// state is gone. The offsets committed to the job's consumer group then do not match the job's state.
 func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, last jobState) bool {
 	n := m.endedNames.byName[spec.Name]
 	before := last != nil && (last.WithoutGroups || !leftNothing(last)) || n != nil && !n.LeftNothing
@@ -143,7 +143,7 @@ type endedNames struct {
 	byName      map[string]*internalv1.EndedName
 }
 
-// keep remembers a job, and forgets the oldest name beyond the bound.
+// `keep` remembers an ended job's name. If that exceeds the limit, it forgets the oldest name.
 func (e *endedNames) keep(n *internalv1.EndedName) {
 	e.add(n)
 	if len(e.oldestFirst) > MaxEndedNames {
@@ -160,7 +160,7 @@ func (e *endedNames) add(n *internalv1.EndedName) {
 	e.byName[n.Name] = n
 }
 
-// drop forgets a name, for example because another job has taken it.
+// `drop` forgets a name, for example because another job has taken it.
 func (e *endedNames) drop(name string) {
 	if n := e.byName[name]; n != nil {
 		delete(e.byName, name)

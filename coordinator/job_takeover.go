@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// A candidate takes over in the same log entry that ends the previous generation: the entry that completes its final checkpoint
-// (the cut), an entry that ends it for another reason, or TakeOver. A leader therefore cannot die between the two steps, and one of
-// the two generations is always assignable.
+// A candidate takes over in the same log entry that ends the previous generation. That entry either completes the previous
+// generation's final checkpoint (the cut), ends the generation for another reason, or is a TakeOver command. A leader therefore
+// cannot die between the two steps, and one of the two generations is always assignable.
 
 // IsCut reports whether a checkpoint is the cut at which a candidate takes over.
 func IsCut(c *holdfastv1.Checkpoint) bool {
@@ -33,7 +33,7 @@ func (m *Machine) settleGenerations(index uint64) {
 		case next != nil:
 			timeMs := max(old.EndedMs, completedCheckpoint(old).GetEndedMs())
 			if e := m.takeOver(index, old, next, timeMs); e != nil && Ended(old.Status) {
-				m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, e, timeMs) // it must not silently start with empty state
+				m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, e, timeMs) // the candidate must not silently start with empty state
 			}
 		case !Ended(old.Status) && HasStopped(old):
 			m.stopFailed(index, old) // no candidate is left, so the job continues from its cut
@@ -41,7 +41,7 @@ func (m *Machine) settleGenerations(index uint64) {
 	}
 }
 
-// takeOver replaces the old job by the next one, which starts from the old job's newest checkpoint or restore point.
+// takeOver replaces the job `old` with the job `next`, which starts from the old job's newest checkpoint or restore point.
 func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *holdfastv1.Error {
 	m.saveAsItIs(old, timeMs)
 	r, e := m.restoreOfJob(old, 0)
@@ -91,7 +91,8 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	return nil
 }
 
-// cutOnly reports whether a job can be taken over only at a cut. Without checkpoints, only its hosts have its state.
+// cutOnly reports whether a job can be taken over only at a cut. Without checkpoints, the job's state exists only on its state
+// hosts.
 func cutOnly(j jobState) bool {
 	return HasHome(j) && everAssigned(j) && !Ended(j.Status) && !standsStill(j)
 }
@@ -101,7 +102,8 @@ func needsCut(j jobState) *holdfastv1.Error {
 		"processes are running. If they are gone, start the earlier version again")
 }
 
-// stoppedAt returns when a job processed its last record: at its cut, or when it lost or failed the attempt that ran last.
+// stoppedAt returns when a job processed its last record. That is the time of the job's cut, or the time when its last running
+// attempt was lost or failed.
 func stoppedAt(j jobState, timeMs int64) int64 {
 	switch c := completedCheckpoint(j); {
 	case IsCut(c):
@@ -112,8 +114,8 @@ func stoppedAt(j jobState, timeMs int64) int64 {
 	return j.Exceptions[len(j.Exceptions)-1].TimeMs
 }
 
-// The function then returns the restore point that the old job started from, for a rollback. The output that the old job has
-// completed since is still published, although its input will be processed again.
+// `then` returns the restore point that the old job started from, for a rollback. The output that the old job has completed since
+// is still published, although the corresponding input will be processed again.
 func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	r := proto.CloneOf(tookOver(old))
 	if r == nil {
@@ -123,8 +125,8 @@ func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	return r
 }
 
-// saveAsItIs turns the current state in the log into a checkpoint, for a job that takes no checkpoints. Its sources start as after
-// any restart of such a job, unless the job is paused at a cut.
+// saveAsItIs turns the current state in the log into a checkpoint, for a job that takes no checkpoints. The job's sources start as
+// after any restart of such a job, unless the job is paused at a cut.
 func (m *Machine) saveAsItIs(j jobState, timeMs int64) {
 	if CheckpointsEnabled(j) || OnHost(j) || Ended(j.Status) || !everAssigned(j) || beginsFromRestore(j) || standsStill(j) {
 		return
@@ -145,7 +147,8 @@ func standsStill(j jobState) bool {
 	return still
 }
 
-// missingTopic is set in the metadata of a sink's problem if its topic or table is not there, or if the rows do not fit its columns.
+// missingTopic is a metadata key in a sink's problem. It is set if the sink's topic or table does not exist, or if the rows do not
+// fit the table's columns.
 const missingTopic = "missing_topic"
 
 // withoutTopic returns the ids of a job's sinks whose topic does not exist.
@@ -176,7 +179,7 @@ func correctSinks(j jobState, missing map[string]bool, applies func(*holdfastv1.
 			continue
 		}
 		to := proto.CloneOf(is)
-		if !exactlyOnce(j.Spec.Operators[i]) { // its properties are only for display, and lack the connection settings
+		if !exactlyOnce(j.Spec.Operators[i]) { // such a sink's properties are only for display, and lack the connection settings
 			to = proto.CloneOf(was)
 			to.Topics = slices.Clone(is.Topics)
 		}
@@ -214,7 +217,7 @@ func (m *Machine) takeOverSplits(next, old jobState) {
 	}
 }
 
-// recordSplits records the first splits of a source, and creates the state of its subtasks.
+// recordSplits records the initial splits of a source, and creates the state of its subtasks.
 func (m *Machine) recordSplits(j jobState, v vertexState, splits []*holdfastv1.Split) {
 	v.Splits, v.SplitsRecorded, v.FirstSplits = splits, true, uint32(len(splits))
 	noteStarts(j, v, true)
@@ -235,8 +238,8 @@ func (m *Machine) createState(j jobState, v vertexState) {
 // boundedBy is the prefix of the Kafka source properties that define where the source ends.
 const boundedBy = "scan.bounded"
 
-// readsAlike reports whether two sources have the same splits. Their starting points do not matter, because the positions hold
-// those. Any property of a program's own connector may affect its splits.
+// readsAlike reports whether two sources have the same splits. Their starting points do not matter, because the positions record
+// them. Any property of a program's own connector may affect its splits.
 func readsAlike(a, b *holdfastv1.SourceSpec) bool {
 	ends := func(s *holdfastv1.SourceSpec) map[string]string {
 		out := maps.Clone(s.GetProperties())

@@ -10,7 +10,7 @@ import (
 // The trial of a new version has two parts. The first lasts until a checkpoint shows progress (OnTrial), and the second until each
 // window has emitted a result (AwaitsResults).
 
-// trialFailures is how often a new version may fail in one part of its trial, if the previous version stands by.
+// trialFailures is how many times a new version may fail in one part of its trial, if the previous version stands by.
 const trialFailures = 3
 
 // provedBad reports whether an earlier generation never became active, or failed its trial.
@@ -18,7 +18,7 @@ func provedBad(j jobState) bool {
 	return j.Candidate || j.OnTrial && (j.TrialFailures > 0 || gaveWay(j)) || j.AwaitsResults && gaveWay(j)
 }
 
-// gaveWay reports whether a generation failed on trial and the version before it continued.
+// gaveWay reports whether a generation failed its trial, so that the previous version continued.
 func gaveWay(j jobState) bool {
 	return j.ReplacedByJobId != "" && j.Reason != nil && j.Reason.Reason != holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
 }
@@ -29,8 +29,8 @@ func FailsTrial(j jobState) bool {
 	return (j.OnTrial || j.AwaitsResults) && !Ended(j.Status) && (j.TrialFailures >= trialFailures || suspended)
 }
 
-// endTrial ends the parts of a trial that a completed checkpoint has passed; reading an empty topic passes nothing. It cancels a
-// candidate that was created because such a part had failed.
+// endTrial ends the parts of a trial that a completed checkpoint shows to be passed. Reading an empty topic does not pass any part.
+// endTrial also cancels a candidate that was created because such a part had failed.
 func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 	moved, emitted := j.OnTrial && hasMoved(j, c), j.AwaitsResults && hasResults(j, c)
 	j.OnTrial, j.AwaitsResults = j.OnTrial && !moved, j.AwaitsResults && !emitted
@@ -41,7 +41,7 @@ func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 		j.TrialFailures = 0
 	}
 	if next := m.CandidateOf(j); next != nil && next.Reason != nil {
-		m.endJob(0, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, // none of its subtasks ever had a token
+		m.endJob(0, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, // none of the candidate's subtasks ever had a token
 			Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("generation %d has passed its trial after all", GenerationOf(j))), c.EndedMs)
 	}
 }
@@ -54,7 +54,7 @@ func (m *Machine) failTrial(j jobState, inUserCode bool) {
 	}
 }
 
-// hasResults reports whether each window of a job has emitted a result in this generation, up to a checkpoint.
+// hasResults reports whether each window of a job has emitted a result in this generation, as of the given checkpoint.
 func hasResults(j jobState, c *holdfastv1.Checkpoint) bool {
 	emitted := map[string]uint64{}
 	for _, a := range c.GetAcks() {

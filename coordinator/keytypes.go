@@ -28,7 +28,8 @@ func DeclaredKeyType(o *holdfastv1.Operator) string {
 	return ""
 }
 
-// SeenKeyTypes returns the key type that each operator was seen to have at a checkpoint. It omits an operator whose keys had several types.
+// SeenKeyTypes returns the key type that was observed for each operator at a checkpoint. It omits an operator whose keys had
+// several types.
 func SeenKeyTypes(c *holdfastv1.Checkpoint) map[string]string {
 	out := map[string]string{}
 	for _, a := range c.GetAcks() {
@@ -61,7 +62,7 @@ func RestoredKeyTypes(was, now []*holdfastv1.Operator, seen map[string]string) (
 	return out
 }
 
-// continueKeyTypes notes the types of the keys of the state that j restores from another job of this cluster.
+// continueKeyTypes records the key types of the state that j restores from another job of this cluster.
 func (m *Machine) continueKeyTypes(j, from jobState) {
 	r := j.Restore
 	if !m.Has(feature.RecordedKeyTypes) {

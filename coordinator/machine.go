@@ -8,22 +8,22 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Bounds of what the machine remembers.
+// Limits on how much the state machine remembers.
 const (
 	// MaxRequests is how many results of admin calls are kept.
 	MaxRequests = 1024
-	// MaxEndedJobs is how many ended jobs are kept for display. Up to the same number more are kept while their files wait to be
+	// MaxEndedJobs is how many ended jobs are kept for display. Up to as many additional jobs are kept while their files wait to be
 	// written or deleted.
 	MaxEndedJobs = 256
-	// MaxEndedNames is how many names of other ended jobs are kept for
-	// JOB_TERMINATED, some 100 bytes each.
+	// MaxEndedNames is how many names of other ended jobs are kept in order to answer with JOB_TERMINATED. Each name takes about
+	// 100 bytes.
 	MaxEndedNames = 1 << 16
 	// MaxSavepoints is how many savepoints of a job may wait to be written.
 	MaxSavepoints = 8
 	// MaxDeletions is how many files of a job may wait for deletion. Any more are left to the search for orphans.
 	MaxDeletions = 1 << 16
-	// MaxHistory is how many decided checkpoints of a job are kept beyond the
-	// retained ones (Flink's web.checkpoints.history).
+	// MaxHistory is how many completed or aborted checkpoints of a job are kept in addition to the retained ones (Flink's
+	// web.checkpoints.history).
 	MaxHistory = 10
 	// MaxExceptions is how many failures of a job are kept.
 	MaxExceptions = 16
@@ -36,18 +36,18 @@ type KeyedState interface {
 	Create(subtask uint64, space Space)
 	// Drop forgets a subtask with all its versions.
 	Drop(subtask uint64)
-	// Apply applies all sections of a flush, or none if it returns an error. timeMs is the time against which TTLs are checked. The
-	// flag divide allows large lists and maps to be stored entry by entry.
+	// Apply applies all sections of a flush, or none if it returns an error. timeMs is the time against which TTLs are checked. If
+	// `divide` is set, large lists and maps may be stored entry by entry.
 	Apply(subtask uint64, sections []*holdfastv1.FlushSection, timeMs int64, divide bool) *holdfastv1.Error
-	// Load is like Apply for PUTs whose values are in stored form, including their TTL timestamps.
+	// Load is like Apply, but for PUTs whose values are in stored form, including their TTL timestamps.
 	Load(subtask uint64, sections []*holdfastv1.FlushSection) *holdfastv1.Error
-	// Freeze saves the current state as a version.
+	// Freeze saves the current state under the given version.
 	Freeze(subtask, version uint64)
-	// DropVersion forgets a version; an unknown one is no error.
+	// DropVersion forgets a version. An unknown version is not an error.
 	DropVersion(subtask, version uint64)
 	// Restore resets the state to a version, and reports whether that version exists. Version 0 is the empty state.
 	Restore(subtask, version uint64) bool
-	// Bytes is the size of keys and values over all states.
+	// Bytes returns the total size of the keys and values in all of a subtask's states.
 	Bytes(subtask uint64) uint64
 }
 
@@ -81,18 +81,18 @@ type SubtaskRef struct {
 
 // Machine is the replicated half of the coordinator. Its methods are the transitions that change the state in its View.
 //
-// A Machine is not safe for concurrent use. The caller guards it with a read-write lock, which it holds exclusively for Apply and
-// in shared mode for reading.
+// A Machine is not safe for concurrent use. The caller guards it with a read-write lock, held exclusively for Apply and in shared
+// mode for reading.
 type Machine struct {
 	*View
 
 	// handsOver lists the jobs that ended or reached their cut in the current log entry. A candidate may take over from them, or
 	// they continue from the cut. It is empty between entries.
 	handsOver []jobState
-	// drained lists the jobs for which the current log entry completed a checkpoint that ends attempts.
+	// `drained` lists the jobs for which the current log entry completed a checkpoint that ends attempts.
 	drained []jobState
 
-	// touched holds the ids of the jobs that a command other than Flush has changed since the last TakeTouched. It only wakes up
+	// `touched` holds the ids of the jobs that a command other than Flush has changed since the last TakeTouched. It only wakes up
 	// readers, and is not replicated.
 	touched map[string]struct{}
 	// This package only writes the metrics, and never reads them.
@@ -107,7 +107,7 @@ func NewMachine(keyed KeyedState) *Machine {
 }
 
 // Apply applies one command at a log index. A refused command yields a result that contains the error. Apply itself fails only for
-// an unknown command, written by a newer version; the node must then halt.
+// an unknown command, which a newer version must have written. The node must then halt.
 //
 // A command that needs a higher cluster version than the committed one is refused, so that the proposer's mistake cannot change the
 // state.
@@ -233,8 +233,7 @@ func requestKey(call, jobID, requestID string) string {
 	return call + " " + jobID + " " + requestID
 }
 
-// keepResult stores the result of an admin call under its request id, so that
-// the same call again gets the same answer.
+// keepResult stores the result of an admin call under its request id, so that a retry of the call gets the same answer.
 func (m *Machine) keepResult(key, jobID string, r *internalv1.CommandResult) {
 	if key == "" {
 		return

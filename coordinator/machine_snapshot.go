@@ -115,12 +115,12 @@ func (m *Machine) unindex(j jobState) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { delete(m.bySubtask, st.Id) })
 }
 
-// SortedNodes returns the registered nodes by id.
+// SortedNodes returns the registered nodes, sorted by id.
 func (view *View) SortedNodes() []*internalv1.Node {
 	return slices.SortedFunc(slices.Values(view.nodes), func(a, b *internalv1.Node) int { return strings.Compare(a.NodeId, b.NodeId) })
 }
 
-// unitsOf returns pointers to a job's lists of output units. Like handles, these lists are large and do not change.
+// unitsOf returns pointers to a job's lists of output units. Like the lists of handles, these lists are large and do not change.
 func unitsOf(j jobState) (out []*[]*holdfastv1.OutputUnit) {
 	for _, s := range j.Sinks {
 		out = append(out, &s.Units)
@@ -154,7 +154,7 @@ func jobRecord(j jobState) *internalv1.Job {
 	return out
 }
 
-// lend removes lists from a record and returns them.
+// `lend` removes the given lists from a record and returns them.
 func lend[T any](from []*[]T) [][]T {
 	lent := make([][]T, len(from))
 	for i, l := range from {

@@ -10,15 +10,15 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A managed topic connects two parts of a job, and is useful only to a job that continues it. The topic is therefore deleted
+// A managed topic connects two parts of a job, and is useful only to a job that continues that job. The topic is therefore deleted
 // together with the job's last state, unless a savepoint may exist: the user owns savepoints, and the cluster does not know when
 // they are deleted. Nodes delete only topics that they write to, because they have no access to others. They also delete only
 // topics that the job created, as proved by the recorded topic id, because a name may be wrong or may have been reused.
 
-// maxTopicIDs is how many ids a job remembers for one name of a topic. Several Kafka clusters may each have a topic of that name.
+// maxTopicIDs is how many ids a job remembers for one topic name. Several Kafka clusters may each have a topic of that name.
 const maxTopicIDs = 4
 
-// noteCreated records that a job created topics. It ignores those that the job does not manage.
+// noteCreated records that a job created topics. It ignores topics that the job does not manage.
 func (m *Machine) noteCreated(j jobState, topics []*holdfastv1.CreatedTopic) {
 	if !m.Has(feature.ManagedTopicIDs) {
 		return
@@ -62,7 +62,7 @@ func managedTopics(j jobState) (out []*holdfastv1.SinkSpec) {
 	return out
 }
 
-// sharesTopic reports whether a job writes to a topic of these sinks.
+// sharesTopic reports whether a job writes to any topic of the given sinks.
 func sharesTopic(j jobState, sinks []*holdfastv1.SinkSpec) bool {
 	return slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {
 		return o.Sink != nil && slices.ContainsFunc(sinks, func(s *holdfastv1.SinkSpec) bool {
@@ -86,7 +86,7 @@ func (m *Machine) settleTopics(j jobState) {
 }
 
 // keepTopics cancels the deletion of managed topics that a new job uses. The job also inherits the topics that were created by
-// earlier jobs of its name, and by the job from whose snapshot it begins if that one has ended.
+// earlier jobs with the same name. If the new job starts from the snapshot of an ended job, it inherits that job's topics too.
 func (m *Machine) keepTopics(j jobState) {
 	for _, x := range m.jobs {
 		spared := x.DeleteTopics && sharesTopic(j, managedTopics(x))
@@ -109,15 +109,16 @@ func (m *Machine) continueTopics(j, from jobState) {
 	}))
 }
 
-// TopicDeletion lists the managed topics of a job that are to be deleted. The node that deletes them reports that with FilesDeleted.
+// TopicDeletion lists the managed topics of a job that are to be deleted. The node that deletes them reports the deletion with
+// FilesDeleted.
 type TopicDeletion struct {
 	JobID string
 	Sinks []*holdfastv1.SinkSpec
-	// Created are the topics that the job created. No other topic of the sinks may be deleted.
+	// Created lists the topics that the job created. No other topic of the sinks may be deleted.
 	Created []*holdfastv1.CreatedTopic
 }
 
-// TopicDeletions lists what is to be deleted, by job.
+// TopicDeletions lists the managed topics that should be deleted, grouped by job.
 func (view *View) TopicDeletions() (out []TopicDeletion) {
 	for _, j := range view.jobs {
 		if !j.DeleteTopics {

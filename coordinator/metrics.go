@@ -21,8 +21,8 @@ const (
 	reasonSecondAck = "SECOND_ACK"
 )
 
-// Metrics count the commands that a node's machine applies. The machine never reads them, so it stays deterministic. Every node applies the
-// whole log, including the entries that it replays at its start.
+// Metrics count the commands that a node's machine applies. The machine never reads them, so it stays deterministic. Every node
+// applies the whole log, including the entries that it replays at startup.
 type Metrics struct {
 	applied  []prometheus.Counter // by field number of Command.command
 	names    []string             // the same
@@ -118,7 +118,7 @@ func ReasonName(r holdfastv1.ErrorReason) string {
 	return strings.TrimPrefix(r.String(), "ERROR_REASON_")
 }
 
-// SetMetrics replaces the machine's metrics, usually by registered ones.
+// SetMetrics replaces the machine's metrics, usually with metrics that have been registered.
 func (m *Machine) SetMetrics(x *Metrics) { m.metrics = x }
 
 // These metrics are read from the state at each scrape. They are equal on all nodes that have applied the same entries.
@@ -241,7 +241,7 @@ type enumValue struct {
 	name   string
 }
 
-// values returns the members of an enum, except the unspecified one.
+// `values` returns the members of an enum, except the unspecified one.
 func values(d protoreflect.EnumDescriptor) []enumValue {
 	var out []enumValue
 	for i := range d.Values().Len() {
@@ -274,15 +274,15 @@ func (view *View) recordBytes() int {
 type StateRef struct {
 	Job, Operator, State string
 	StateID              uint32
-	// Limit bounds the state within each subtask, in bytes.
+	// Limit is the maximum size of the state in each subtask, in bytes.
 	Limit    uint64
 	Subtasks []uint64
 }
 
-// JobName returns the name of a job, empty if it is not known.
+// JobName returns the name of a job, or "" if the job is unknown.
 func (view *View) JobName(id string) string { return view.byID[id].GetSpec().GetName() }
 
-// States lists the named states of the memory backend, of jobs that have not ended.
+// States lists the named memory-backend states of all jobs that have not ended.
 func (view *View) States() []StateRef {
 	var out []StateRef
 	for _, j := range view.jobs {

@@ -13,7 +13,7 @@ import (
 )
 
 // applyRegisterNode records a node's description of itself. A new incarnation means that the node's previous process has died and
-// lost the state in its memory.
+// lost the state that it held in memory.
 func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *internalv1.CommandResult {
 	rec := &internalv1.Node{
 		NodeId: c.NodeId, Name: c.Name, ClientAddress: c.ClientAddress, Version: c.Version,
@@ -46,8 +46,8 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 	return &internalv1.CommandResult{}
 }
 
-// applyForgetNode drops the record of a former member. Subtasks that it hosts keep their tokens, because the node may serve them
-// until their streams have moved. State that exists only on that node counts as lost.
+// applyForgetNode drops the record of a former member. Subtasks that the node hosts keep their tokens, because the node may serve
+// them until their streams have moved. State that exists only on that node counts as lost.
 func (m *Machine) applyForgetNode(index uint64, c *internalv1.ForgetNode) *internalv1.CommandResult {
 	was := m.NodeRecord(c.NodeId)
 	m.nodes = slices.DeleteFunc(m.nodes, func(n *internalv1.Node) bool { return n.NodeId == c.NodeId })
@@ -61,7 +61,7 @@ func finishedThere(was *internalv1.Node) *holdfastv1.Error {
 		fmt.Sprintf("the process of node %s is gone, and with it what a subtask that has finished there sent to others", was.GetName()), "node", was.GetNodeId())
 }
 
-// NodeOf returns a copy of a member's registration, or nil if it has not registered.
+// NodeOf returns a copy of a member's registration, or nil if the member has not registered.
 func (view *View) NodeOf(id string) *internalv1.Node { return proto.CloneOf(view.NodeRecord(id)) }
 
 // NodeRecord returns the machine's own record of a node, or nil.
@@ -74,7 +74,7 @@ func (view *View) NodeRecord(id string) *internalv1.Node {
 	return nil
 }
 
-// NodeName returns the name that a member registered, "" if it has not.
+// NodeName returns the name that a member registered, or "" if the member has not registered.
 func (view *View) NodeName(id string) string {
 	for _, n := range view.nodes {
 		if n.NodeId == id {
@@ -103,10 +103,10 @@ const MemoryBackend = "memory"
 // oldNames maps backends to their former names, which messages show next to the current ones.
 var oldNames = map[string]string{MemoryBackend: "jobmanager", "filesystem": "hashmap"}
 
-// OnHost reports whether the working state of a job is on the hosts of its subtasks.
+// OnHost reports whether a job keeps its working state on the state hosts of its subtasks.
 func OnHost(j jobState) bool { return j.Spec.GetStateBackend().GetName() != MemoryBackend }
 
-// checkBackend refuses a job whose backend is missing on any registered node, because any node may come to host its subtasks.
+// checkBackend refuses a job whose backend is missing on any registered node, because the job's subtasks may be hosted on any node.
 func (m *Machine) checkBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	name := s.StateBackend.Name
 	if name == MemoryBackend {
@@ -129,7 +129,7 @@ func (m *Machine) checkBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// knownBackends lists the backends that at least one registered node has.
+// knownBackends lists the backends that at least one registered node supports.
 func (m *Machine) knownBackends() []string {
 	out := []string{MemoryBackend}
 	for _, n := range m.nodes {
@@ -139,7 +139,7 @@ func (m *Machine) knownBackends() []string {
 	return slices.Compact(out)
 }
 
-// commonBackends lists those of the given backends that every registered node has.
+// commonBackends returns the backends in `known` that every registered node supports.
 func (m *Machine) commonBackends(known []string) []string {
 	return slices.DeleteFunc(slices.Clone(known), func(name string) bool {
 		return name != MemoryBackend && slices.ContainsFunc(m.nodes, func(n *internalv1.Node) bool { return !slices.Contains(n.StateBackends, name) })
@@ -161,15 +161,16 @@ func describeBackends(names []string) string {
 // running after the snapshot, and ids must never be reused (invariant 3). The step covers a year of checkpoints at one every 10 ms.
 const CheckpointIDStep = 1 << 32
 
-// Refound turns the state of a lost cluster into that of a new one, whose log continues after index. Whatever happened after the snapshot is
-// missing, so no process may continue where it was: every attempt is ended with a token that nobody holds, every pending checkpoint is
-// aborted, and the old members are forgotten. Jobs, their keyed state, completed checkpoints and results of requests stay.
+// Refound turns the state of a lost cluster into the state of a new cluster, whose log continues after `index`. Everything after
+// the log snapshot is missing, so no process may resume where it was. Refound therefore ends every attempt with a token that nobody
+// holds, aborts every pending checkpoint, and forgets the old members. It keeps the jobs, their keyed state, completed checkpoints
+// and request results.
 func (m *Machine) Refound(index uint64) {
 	m.nodes = nil
 	for _, j := range m.jobs {
 		for _, s := range j.Sinks {
 			s.NodeId, s.Incarnation, s.Token = "", "", index
-			// The user's decision applied to the state of Kafka at that time.
+			// The user's decision applied to Kafka's state at the time of the decision, which may have changed since.
 			s.Resolved, s.Problem = nil, nil
 		}
 		if Ended(j.Status) {

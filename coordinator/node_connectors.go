@@ -26,7 +26,7 @@ func (m *Machine) checkNodes(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// checkConnector refuses an operator whose connector is missing on a node. Only the connectors of the nodes have traits.
+// checkConnector refuses an operator whose connector is missing on a node. Only connectors that run on the nodes have traits.
 func (m *Machine) checkConnector(o *holdfastv1.Operator) *holdfastv1.Error {
 	var kind, name string
 	var lacking []string

@@ -12,15 +12,15 @@ const (
 	// MaxOperatorStateInLog is the limit on a subtask's operator state with the memory backend, where that state is part of the acknowledging log
 	// entry.
 	MaxOperatorStateInLog = 128 << 10
-	// MaxOperatorState is the limit on a subtask's operator state with other backends: half of a message.
+	// MaxOperatorState is the limit on a subtask's operator state with other backends. It is half of the maximum message size.
 	MaxOperatorState = 2 << 20
 )
 
-// OperatorStateFormat is the format, and the name, of the part of a snapshot that has
-// the operator state of a subtask. No state backend may use it.
+// OperatorStateFormat is both the format and the name of the snapshot part that holds a subtask's operator state. No state backend
+// may use it.
 const OperatorStateFormat = "operator-state"
 
-// OperatorStateLimit returns the bound for jobs on a state backend.
+// OperatorStateLimit returns the size limit on a subtask's operator state for the given state backend.
 func OperatorStateLimit(backend string) int {
 	if backend == MemoryBackend {
 		return MaxOperatorStateInLog
@@ -28,7 +28,7 @@ func OperatorStateLimit(backend string) int {
 	return MaxOperatorState
 }
 
-// DeclaredOperatorState is an operator state of a chain.
+// DeclaredOperatorState is an operator state that a chain declares.
 type DeclaredOperatorState struct {
 	OperatorUID string
 	Descriptor  *holdfastv1.OperatorStateDescriptor
@@ -52,15 +52,14 @@ func operatorStates(j jobState, v vertexState) (out []DeclaredOperatorState) {
 	return out
 }
 
-// ElementDescriptor describes one element of an operator state: a value of its type.
+// ElementDescriptor returns a descriptor for one element of an operator state, which is a single value of the state's type.
 func ElementDescriptor(d *holdfastv1.OperatorStateDescriptor) *holdfastv1.StateDescriptor {
 	return &holdfastv1.StateDescriptor{
 		Name: d.GetName(), Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: d.GetType(), TypeVersion: d.GetTypeVersion(), Migrates: d.GetMigrates(),
 	}
 }
 
-// OperatorStatePart finds the part of a subtask's snapshot that has its operator
-// state, nil if there is none.
+// OperatorStatePart returns the snapshot part that holds a subtask's operator state, or nil if there is none.
 func OperatorStatePart(handles []*holdfastv1.StateHandle) *holdfastv1.StateHandle {
 	return partOfFormat(handles, OperatorStateFormat)
 }
@@ -88,13 +87,13 @@ func BackendParts(handles []*holdfastv1.StateHandle) []*holdfastv1.StateHandle {
 	return out
 }
 
-// InlineOperatorState returns the part of a snapshot that has an operator state inline.
+// InlineOperatorState returns a snapshot part that holds the packed operator state inline.
 func InlineOperatorState(packed []byte) *holdfastv1.StateHandle {
 	return &holdfastv1.StateHandle{Name: OperatorStateFormat, Format: OperatorStateFormat, Size: uint64(len(packed)), Inline: packed}
 }
 
-// checkInLog validates the parts that a subtask of the memory backend acks. They must be its operator state and its in-flight
-// records, both inline.
+// checkInLog validates the parts that a subtask of the memory backend acks. The only parts allowed are the subtask's operator state
+// and its in-flight records, both inline.
 func checkInLog(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	for _, h := range handles {
 		known := h == OperatorStatePart(handles) || h == InFlightPart(handles) // each once
@@ -110,8 +109,8 @@ func checkInLog(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.E
 
 // Limits on the operator state that attempts start with.
 const (
-	// MaxRestoredOperatorState is the limit on the operator state that one attempt starts with. With UNION state every attempt gets all elements,
-	// so it limits the sum over the chain's subtasks.
+	// MaxRestoredOperatorState is the limit on the operator state that one attempt starts with. With UNION state every attempt gets
+	// all elements, so the limit applies to the sum over the chain's subtasks.
 	MaxRestoredOperatorState = 64 << 20
 	// MaxDealtOperatorState is the limit on an operator's total operator state when its parallelism changes. Each attempt then reads all parts to
 	// find its own elements.
@@ -120,8 +119,8 @@ const (
 	MaxOperatorStatePart = 8 * MaxOperatorState
 )
 
-// UnionState returns the first operator state of mode UNION, or nil. Without one, a subtask restored at the same parallelism needs only its
-// own part.
+// UnionState returns the first operator state of mode UNION, or nil. If there is no UNION state, a subtask restored at the same
+// parallelism needs only its own part.
 func UnionState(declared []DeclaredOperatorState) *DeclaredOperatorState {
 	i := slices.IndexFunc(declared, func(d DeclaredOperatorState) bool {
 		return d.Descriptor.GetMode() == holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION
@@ -168,9 +167,9 @@ func unionTooLarge(union DeclaredOperatorState, total uint64) string {
 	return fmt.Sprintf("the %s is UNION, so that each attempt begins with what all subtasks have: %d bytes with the other operator state of theirs, at most %d are allowed", union, total, MaxRestoredOperatorState)
 }
 
-// CheckRestoredOperatorState estimates whether attempts at a parallelism can start with the restored operator state. The parameter
-// was holds the earlier number of subtasks, and total is the size of their state in bytes. In doubt it allows the restore; the
-// exact size is known only when an attempt has read the state.
+// CheckRestoredOperatorState estimates whether attempts at the given parallelism can start with the restored operator state. `was`
+// is the earlier number of subtasks, and `total` is the size of their state in bytes. If in doubt, it allows the restore, because
+// the exact size is known only after an attempt has read the state.
 func CheckRestoredOperatorState(declared []DeclaredOperatorState, total uint64, was, parallelism uint32) *holdfastv1.Error {
 	if len(declared) == 0 {
 		return nil
@@ -199,7 +198,7 @@ func dealtTooLarge(d DeclaredOperatorState, n uint64) string {
 	return fmt.Sprintf("each subtask would begin with %d bytes of the operator state of operator %q, at most %d are allowed; restore it at a higher parallelism", n, d.OperatorUID, MaxRestoredOperatorState)
 }
 
-// CheckBeginsWith refuses the operator state that an attempt was given if it is too large.
+// CheckBeginsWith returns an error if the operator state that an attempt starts with is too large.
 func CheckBeginsWith(declared []DeclaredOperatorState, states []*holdfastv1.OperatorState) *holdfastv1.Error {
 	n := uint64(OperatorStateBytes(states))
 	if n <= MaxRestoredOperatorState {

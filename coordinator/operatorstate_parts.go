@@ -68,8 +68,8 @@ func contentsOf(d DeclaredOperatorState, old []*holdfastv1.OperatorStates) (all,
 	return all, found, nil
 }
 
-// split divides elements into slices, starting with the subtask whose index is in the parameter first. It also returns the subtask
-// at which the next state starts: the first one that got no extra element.
+// `split` divides the elements into slices, starting at the subtask with index `first`. It also returns the subtask at which the
+// next state should start, which is the first subtask that got no extra element.
 func split(old [][]byte, parallelism, first int) (out [][]byte, next int, err error) {
 	if len(old) == parallelism {
 		return old, first, nil
@@ -113,7 +113,7 @@ func toAll(old [][]byte, parallelism int) [][]byte {
 	return out
 }
 
-// copies gives each new subtask a copy of one old map.
+// `copies` gives each new subtask a copy of one old map.
 func copies(old [][]byte, parallelism int) [][]byte {
 	out := make([][]byte, parallelism)
 	for i := range out {
@@ -122,8 +122,8 @@ func copies(old [][]byte, parallelism int) [][]byte {
 	return out
 }
 
-// CheckOperatorStateContent returns an error unless the content of an operator state is a list of values of its type, or for BROADCAST a map
-// of them.
+// CheckOperatorStateContent returns an error unless the content of an operator state is a list of values of the state's type or,
+// for BROADCAST, a map of such values.
 func CheckOperatorStateContent(d *holdfastv1.OperatorStateDescriptor, content []byte) error {
 	_, err := countOperatorState(d, content)
 	return err
@@ -152,8 +152,8 @@ func countOperatorState(d *holdfastv1.OperatorStateDescriptor, content []byte) (
 	return statevalue.CheckList(content, false, size)
 }
 
-// PackOperatorStates builds a snapshot part from the operator states that a client sent: the content of each declared state once, in the order
-// of declaration. It returns the reason for a refusal, or "".
+// PackOperatorStates builds a snapshot part from the operator states that a client sent. The part contains the content of each
+// declared state once, in declaration order. `problem` says why the states were refused, or is "".
 func PackOperatorStates(declared []DeclaredOperatorState, states []*holdfastv1.OperatorState) (packed []byte, problem string) {
 	type name struct{ uid, state string }
 	sent := map[name]*holdfastv1.OperatorState{}

@@ -13,11 +13,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Quotas limit what a job, the jobs of one user, or all jobs may use (docs/limits.md). The machine keeps them and refuses jobs with
-// too many subtasks. Byte quotas are enforced by the driver, which can afford to add up all jobs once a second; Apply could not do
-// that for each flush.
+// Quotas limit what a job, the jobs of one user, or all jobs may use (docs/limits.md). The machine stores the quotas and refuses
+// jobs with too many subtasks. Byte quotas are enforced by the driver, which can afford to add up all jobs once a second; Apply
+// could not do that for each flush.
 
-// The subjects of quotas are "cluster", or one of the two prefixes and a name. The name "*" stands for each job, or each user.
+// A quota's subject is either "cluster", or one of the two prefixes followed by a name. The name "*" stands for each job or each
+// user.
 const (
 	ClusterSubject = "cluster"
 	JobSubject     = "job:"
@@ -31,7 +32,7 @@ const (
 	subtaskCount = holdfastv1.Resource_RESOURCE_SUBTASKS
 )
 
-// MaxQuotas bounds the subjects that have a quota, and maxSubjectBytes the length of one.
+// MaxQuotas is the maximum number of subjects that have a quota. maxSubjectBytes is the maximum length of a subject.
 const MaxQuotas, maxSubjectBytes = 10_000, 1024
 
 // defaultQuotas apply unless an administrator has replaced them. They are sorted by subject.
@@ -40,7 +41,7 @@ var defaultQuotas = []*holdfastv1.Quota{
 	{Subject: JobSubject + eachName, LogBytes: proto.Uint64(256 << 20)},
 }
 
-// CheckSubject refuses an invalid subject of a quota.
+// CheckSubject returns an error if a quota subject is invalid.
 func CheckSubject(subject string) error {
 	kind, name, _ := strings.Cut(subject, ":")
 	named := (kind+":" == JobSubject || kind+":" == UserSubject) && name != ""
@@ -59,7 +60,7 @@ func findQuota(quotas []*holdfastv1.Quota, subject string) (index int, found boo
 	return slices.BinarySearchFunc(quotas, subject, func(q *holdfastv1.Quota, s string) int { return strings.Compare(q.Subject, s) })
 }
 
-// withQuota returns a copy of quotas in which q replaces the limits of its subject. It does not change its arguments.
+// withQuota returns a copy of `quotas` in which q replaces the limits of q's subject. It does not modify its arguments.
 func withQuota(quotas []*holdfastv1.Quota, q *holdfastv1.Quota, clear bool) []*holdfastv1.Quota {
 	next := &holdfastv1.Quota{}
 	quotas = slices.Clone(quotas)
@@ -113,7 +114,8 @@ func (m *Machine) grantWhatIsInUse() {
 	grant(ClusterSubject, all)
 }
 
-// Quotas lists the quotas that administrators have set, and the defaults that they have not replaced. The caller must not change them.
+// Quotas lists the quotas that administrators have set, and the defaults that have not been replaced. The caller must not change
+// the result.
 func (view *View) Quotas() []*holdfastv1.Quota {
 	all := defaultQuotas
 	for _, q := range defaultQuotas {
@@ -128,7 +130,7 @@ func (view *View) Quotas() []*holdfastv1.Quota {
 	return slices.SortedFunc(slices.Values(append(rest, all...)), func(a, b *holdfastv1.Quota) int { return strings.Compare(a.Subject, b.Subject) })
 }
 
-// QuotaLimit returns how much of a resource a subject may use, 0 for any amount.
+// QuotaLimit returns how much of a resource a subject may use, or 0 if there is no limit.
 func (view *View) QuotaLimit(subject string, r holdfastv1.Resource) uint64 {
 	if !view.Has(feature.Quotas) {
 		return 0
@@ -153,8 +155,8 @@ func limitIn(quotas []*holdfastv1.Quota, subject string, r holdfastv1.Resource) 
 	return quotas[i].Subtasks
 }
 
-// AdmitSubtasks refuses a new job, or the next generation of cur, whose subtasks would exceed a quota. A generation that has no
-// more subtasks than cur is always admitted, so a lower quota does not keep a job from being fixed.
+// AdmitSubtasks refuses a new job, or the next generation of `cur`, if its subtasks would exceed a quota. A generation with no more
+// subtasks than `cur` is always admitted, so that a lowered quota does not prevent a job from being fixed.
 func (view *View) AdmitSubtasks(j, cur jobState) *holdfastv1.Error {
 	wanted, had := view.QuotaUse(j, subtaskCount), uint64(CountSubtasks(cmp.Or(cur, &internalv1.Job{})))
 	for _, subject := range QuotaSubjects(&internalv1.Job{Spec: j.Spec, Owner: cmp.Or(cur.GetOwner(), j.Owner)}) {
@@ -187,7 +189,7 @@ func ResourceName(r holdfastv1.Resource) string {
 	return strings.ToLower(strings.TrimPrefix(r.String(), "RESOURCE_"))
 }
 
-// SubjectText names the jobs of a subject in a sentence.
+// SubjectText returns a phrase that describes the jobs of a quota subject, for use in a sentence.
 func SubjectText(subject string) string {
 	if user, ok := strings.CutPrefix(subject, UserSubject); ok {
 		return fmt.Sprintf("the jobs of user %q", user)

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// resources lists the resources that have quotas.
+// `resources` lists the resources that have quotas.
 var resources = []holdfastv1.Resource{logBytes, storageBytes, subtaskCount}
 
 // CountedJobs yields the jobs that count against quotas: the current generation of each job that has not ended.
@@ -30,7 +30,7 @@ func QuotaSubjects(j jobState) []string {
 	return []string{JobSubject + j.Spec.Name, UserSubject + j.Owner, ClusterSubject}
 }
 
-// QuotaUse returns how much of a resource a job has.
+// QuotaUse returns how much of a resource a job uses.
 func (view *View) QuotaUse(j jobState, r holdfastv1.Resource) (n uint64) {
 	switch {
 	case r == subtaskCount:
@@ -43,7 +43,7 @@ func (view *View) QuotaUse(j jobState, r holdfastv1.Resource) (n uint64) {
 	return n
 }
 
-// storedBytes returns the size of the files of retained checkpoints, each counted once, and of output that is not published yet.
+// storedBytes returns the total size of a job's retained checkpoint files and unpublished output. Each file is counted once.
 func storedBytes(j jobState) (n uint64) {
 	seen := map[string]bool{"": true}
 	for _, c := range j.History {
@@ -63,7 +63,7 @@ func storedBytes(j jobState) (n uint64) {
 	return n
 }
 
-// Usage lists what the cluster, each user and each job use, in the order of subject and resource.
+// Usage lists the resource usage of the cluster, of each user and of each job, sorted by subject and resource.
 func (view *View) Usage() []*holdfastv1.Usage {
 	var all []*holdfastv1.Usage
 	for _, r := range resources {
@@ -108,7 +108,8 @@ func (view *View) UsageOf(jobID string) (all []*holdfastv1.Usage) {
 	return all
 }
 
-// LogUsage returns the bytes of state that a job has in the log, and its own quota for them; a limit of 0 allows any amount.
+// LogUsage returns the number of state bytes that a job keeps in the log, and the job's own quota for them. A limit of 0 means
+// unlimited.
 func (view *View) LogUsage(jobID string) (used, limit uint64) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -135,7 +136,7 @@ func (view *View) JobsInLog() iter.Seq2[string, []uint64] {
 	}
 }
 
-// Runs reports whether the subtasks of a job run, or may be assigned.
+// Runs reports whether a job's subtasks are running or may be assigned.
 func (view *View) Runs(jobID string) bool {
 	j := view.byID[jobID]
 	return j != nil && Assignable(j.Status) && !j.Candidate

@@ -29,8 +29,8 @@ func ForRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
 	}
 }
 
-// FinishedForGood reports which subtasks of a job have finished and will not be assigned again. A subtask in a region counts only once
-// the whole region has finished.
+// FinishedForGood returns a function that reports whether a subtask of the job has finished and will not be assigned again. A
+// subtask in a region counts only once the whole region has finished.
 func FinishedForGood(j jobState) func(vertexState, subtaskState) bool {
 	goesOn := map[uint32]bool{}
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
@@ -69,7 +69,7 @@ func (m *Machine) endRegionsOf(index uint64, node string, timeMs int64, why *hol
 	}
 }
 
-// loseRegion ends the attempts of a region because a process of one of its subtasks is gone.
+// loseRegion ends the attempts of a region because the process of one of its subtasks is gone.
 func (m *Machine) loseRegion(index uint64, ref SubtaskRef, why *holdfastv1.Error, timeMs int64) {
 	m.remember(ref, why, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, timeMs)
 	m.fence(index, ref.Subtask, holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING)
@@ -78,8 +78,8 @@ func (m *Machine) loseRegion(index uint64, ref SubtaskRef, why *holdfastv1.Error
 	m.touch(ref.Job)
 }
 
-// applyLoseOfRegion is applyLose for a subtask of a region. A finished subtask counts as running as long as others in its region
-// run.
+// applyLoseOfRegion is like applyLose, but for a subtask of a region. A finished subtask counts as running as long as others in its
+// region run.
 func (m *Machine) applyLoseOfRegion(index uint64, ref SubtaskRef, c *internalv1.LoseSubtask) *internalv1.CommandResult {
 	running := func(ref SubtaskRef, token uint64) bool {
 		return ref.Subtask != nil && ref.Subtask.FencingToken == token && Assignable(ref.Job.Status) &&
@@ -141,7 +141,7 @@ func takesFromOthers(j jobState, ref SubtaskRef) (yes bool) {
 	return yes
 }
 
-// checkRegions refuses an assignment that leaves out a part of a region.
+// checkRegions refuses an assignment that leaves out part of a region.
 func (m *Machine) checkRegions(j jobState, targets []*internalv1.AssignTarget) *holdfastv1.Error {
 	named := map[uint64]bool{}
 	for _, t := range targets {

@@ -39,7 +39,7 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	case c.SavepointDirectory != "":
 		url, ok := specv1.Directory(c.SavepointDirectory)
 		switch {
-		case m.Has(feature.NormalizedSpecs): // the receiving node has validated it
+		case m.Has(feature.NormalizedSpecs): // the receiving node has validated the directory
 			return c.SavepointDirectory, nil
 		case !ok:
 			return "", Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
@@ -53,7 +53,7 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	return j.Spec.Checkpoint.SavepointDirectory, nil
 }
 
-// mayBeginSavepoint limits the savepoints that wait to be written, because each one keeps its checkpoint retained.
+// mayBeginSavepoint limits the number of savepoints that are waiting to be written, because each one keeps its checkpoint retained.
 func mayBeginSavepoint(j jobState) *holdfastv1.Error {
 	waiting := 0
 	for _, c := range j.History {
@@ -125,12 +125,12 @@ func (m *Machine) saveRestored(index uint64, j jobState, c *internalv1.BeginChec
 	return &internalv1.CommandResult{CheckpointId: chk.Id}
 }
 
-// stops reports whether a checkpoint is the one with which its job ends.
+// `stops` reports whether c is the final checkpoint of a stopping job.
 func stops(c *holdfastv1.Checkpoint) bool {
 	return c.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE
 }
 
-// HasStopped reports whether a job has completed its last checkpoint and processes nothing any more. Only its savepoint remains to
+// HasStopped reports whether a job has completed its last checkpoint and no longer processes records. Only its savepoint remains to
 // be written.
 func HasStopped(j jobState) bool { return j.Stopping && j.Pending == nil }
 
@@ -141,8 +141,8 @@ func stopStatus(j jobState) holdfastv1.JobStatus {
 	return holdfastv1.JobStatus_JOB_STATUS_FINISHED
 }
 
-// stopFailed resumes a job whose final savepoint could not be written. Its clients processed nothing after the cut, so each subtask
-// restarts from there.
+// stopFailed resumes a job whose final savepoint could not be written. The job's clients processed nothing after the cut, so each
+// subtask restarts from there.
 func (m *Machine) stopFailed(index uint64, j jobState) {
 	j.Stopping, j.StopCancels = false, false
 	if !Assignable(j.Status) {
@@ -172,10 +172,10 @@ func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfas
 	return holdfastv1.OperationStatus_OPERATION_STATUS_COMPLETED, nil
 }
 
-// A job without periodic checkpoints takes a checkpoint only for a savepoint. It captures the current state and the source
-// positions, which only the processes know. It is kept until the savepoint is written, and no attempt restores its state.
+// A job without periodic checkpoints takes a checkpoint only for a savepoint. That checkpoint captures the current state and the
+// source positions, which only the processes know. It is kept until the savepoint is written, and no attempt restores its state.
 
-// filesThreshold is the size up to which hosts keep the state of such a checkpoint in the log.
+// filesThreshold is the maximum size of state that hosts keep in the log for a savepoint of a job without periodic checkpoints.
 const filesThreshold = 20 << 10
 
 // cutsWithout reports whether a command may begin a checkpoint of a job that has periodic checkpoints disabled.
@@ -196,14 +196,14 @@ func standAt(j jobState, c *holdfastv1.Checkpoint) {
 	})
 }
 
-// stands reports whether any subtask is paused at a cut.
+// `stands` reports whether any subtask is paused at a cut.
 func stands(j jobState) (found bool) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.StandsAt != 0 })
 	return found
 }
 
-// FilesOf returns the directory to which hosts write a checkpoint of a job. A job without checkpoints has none of its own, and uses the
-// savepoint's.
+// FilesOf returns the directory to which hosts write a checkpoint of a job. A job without checkpoints has no checkpoint directory,
+// and uses the savepoint's directory.
 func FilesOf(job *holdfastv1.CheckpointConfig, c *holdfastv1.Checkpoint) *holdfastv1.CheckpointConfig {
 	if job.GetIntervalMs() > 0 || c.GetSavepointDirectory() == "" {
 		return job
@@ -263,7 +263,7 @@ func (m *Machine) applyRecordExport(index uint64, c *internalv1.RecordExport) *i
 }
 
 // metadataWritten records the export of a checkpoint's _metadata. A failed export is retried. Metadata that is written after the
-// checkpoint was subsumed is deleted with it.
+// checkpoint was subsumed is deleted with the checkpoint.
 func (m *Machine) metadataWritten(j jobState, chk *holdfastv1.Checkpoint, c *internalv1.RecordExport) *internalv1.CommandResult {
 	switch {
 	case !chk.Retained:

@@ -20,8 +20,8 @@ const OutputFormat = "sink-output"
 
 type sinkState = *internalv1.Sink
 
-// SinkID returns the id of a sink's subtask, which is its transactional.id and the group of its marker. It contains the job's id, so it is
-// never reused.
+// SinkID returns the id of a sink's subtask. The id serves as the transactional.id and as the consumer group of the sink's marker.
+// It contains the job's id, so it is never reused.
 func SinkID(jobID, operatorUID string, index uint32) string {
 	return fmt.Sprintf("%s/%s/%d", jobID, operatorUID, index)
 }
@@ -44,8 +44,8 @@ func sinksOf(j jobState, v vertexState) (out []*holdfastv1.Operator) {
 // hasOutput reports whether a subtask has a sink whose output the hosts publish.
 func hasOutput(ref SubtaskRef) bool { return len(sinksOf(ref.Job, ref.Vertex)) > 0 }
 
-// Resumable reports whether another stream may continue an attempt. That requires an attempt with nothing tied to its stream: no working state
-// on the host, no spool (rule E5) and no exchange of records.
+// Resumable reports whether another stream may continue an attempt. That requires an attempt that has nothing tied to its stream:
+// no working state on the host, no spool (rule E5) and no exchange of records.
 func Resumable(ref SubtaskRef) bool {
 	return !OnHost(ref.Job) && !hasOutput(ref) && ref.Vertex.Region == 0
 }
@@ -107,7 +107,7 @@ func newestUnit(s sinkState) uint64 {
 	return s.Published
 }
 
-// newestHash returns the hash of a sink's whole sequence, or nil if the sequence is empty or the hash is unknown.
+// newestHash returns the hash of a sink's whole sequence of units, or nil if the sequence is empty or the hash is unknown.
 func newestHash(s sinkState) []byte {
 	if n := len(s.Units); n > 0 {
 		return s.Units[n-1].SequenceSha256
@@ -115,9 +115,9 @@ func newestHash(s sinkState) []byte {
 	return s.PublishedSequenceSha256
 }
 
-// Publishes reports whether a sink needs a publisher. The sink of a running job always does, at least to write its first marker; that of an
-// ended job only while output remains. A sink that was taken over needs one as long as it is recorded. A sink that waits for others has none
-// yet, because its marker may be ahead of the units that it would be given.
+// Publishes reports whether a sink needs a publisher. The sink of a running job always does, at least to write its first marker.
+// The sink of an ended job needs one only while output remains. A taken-over sink needs one for as long as its record exists. A
+// sink that waits for other sinks gets no publisher yet, because its marker may be ahead of the units that it would be given.
 func Publishes(j jobState, s sinkState) bool {
 	if IsTakenOver(s) {
 		return handedOut(j, s)
@@ -125,7 +125,7 @@ func Publishes(j jobState, s sinkState) bool {
 	return !Ended(j.Status) || len(s.Units) > 0
 }
 
-// outputWaits reports whether a job has unfinished sinks. Their files and records are kept even after the job has ended.
+// outputWaits reports whether a job has unfinished sinks. The sinks' files and records are kept even after the job has ended.
 func outputWaits(j jobState) bool {
 	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool { return IsTakenOver(s) || len(s.Units) > 0 })
 }

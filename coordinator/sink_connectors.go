@@ -17,7 +17,7 @@ const (
 // Gathered reports whether a sink has one id for all of its subtasks (rule K1).
 func Gathered(k *holdfastv1.SinkSpec) bool { return traits.OfSink(k).GetGathered() }
 
-// publishable reports whether the cluster version allows the nodes to publish a sink.
+// `publishable` reports whether the cluster version allows the nodes to publish a sink.
 func (m *Machine) publishable(k *holdfastv1.SinkSpec) bool {
 	switch {
 	case k.GetTraits() != nil:

@@ -10,10 +10,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file applies the user's decisions about waiting output that its target does not accept (rule E16 of docs/exactly-once.md;
+// This file applies the user's decisions about output that a sink's target rejects (rule E16 of docs/exactly-once.md;
 // stateserver/connector/kafka/DESIGN.md lists the cases).
 
-// maxDiscarded limits the individually discarded records of one unit, because the log and every snapshot list them.
+// maxDiscarded limits how many records of one unit may be discarded individually, because the log and every snapshot list those
+// records.
 const maxDiscarded = 10_000
 
 // applyRedirectSink changes the topics or properties of a sink. The sink gets a new token, so that no publication still in progress
@@ -40,7 +41,7 @@ func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *i
 	return m.decided(index, key, j, s)
 }
 
-// redirect points a sink at a new target. Output that was published under the old target's marker still counts as published.
+// `redirect` points a sink at a new target. Output that was published under the old target's marker still counts as published.
 func redirect(s sinkState, old, spec *holdfastv1.SinkSpec) {
 	switch first := old.Topics[0]; {
 	case !s.Opened && !s.OpenedUnknown && s.Published == 0:
@@ -71,7 +72,7 @@ func (m *Machine) applyDiscardOutput(index uint64, c *internalv1.DiscardOutput) 
 	return m.decided(index, key, j, s)
 }
 
-// decided records a user's decision, and lets a new publisher start with it.
+// `decided` records a user's decision about a sink, and lets a new publisher start based on that decision.
 func (m *Machine) decided(index uint64, key string, j jobState, s sinkState) *internalv1.CommandResult {
 	s.Problem, s.Token = nil, index
 	m.settleSinks(j)
@@ -80,7 +81,7 @@ func (m *Machine) decided(index uint64, key string, j jobState, s sinkState) *in
 	return res
 }
 
-// waitingSink finds a sink of a job that is not finished.
+// waitingSink looks up an unfinished sink of a job.
 func (m *Machine) waitingSink(job, sink string) (j jobState, s sinkState, e *holdfastv1.Error) {
 	if j = m.byID[job]; j == nil {
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", job))
@@ -125,7 +126,7 @@ func noOutput(s sinkState, checkpoint uint64) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the sink %s has no waiting output of checkpoint %d", Quote(s.Id), checkpoint), "field", "checkpoint")
 }
 
-// discardRecords marks records of a unit that are not to be published.
+// discardRecords marks individual records of a unit as discarded, so that they are not published.
 func discardRecords(s sinkState, checkpoint uint64, records []uint64) *holdfastv1.Error {
 	i := EntryOf(s.Units, checkpoint)
 	if i < 0 || checkpoint <= s.Published {
@@ -149,8 +150,8 @@ func discardRecords(s sinkState, checkpoint uint64, records []uint64) *holdfastv
 	return nil
 }
 
-// inherit applies to a taken-over sink the redirections and discards that happened after the snapshot. The parameter same lists the
-// sink's other records, newest last.
+// `inherit` updates a taken-over sink with the redirections and discards that happened after the snapshot. `same` lists the other
+// records of the same sink, newest last.
 func inherit(s sinkState, same []sinkState) {
 	for _, was := range same {
 		if was.Redirected != nil {

@@ -50,8 +50,8 @@ func (m *Machine) applyAckOutput(c *internalv1.AckOutput) *internalv1.CommandRes
 	return res
 }
 
-// judgeOutput validates the token and the checkpoint of an output ack, and returns nil if it may be applied. A repeated ack gets
-// the same answer as the first, even after its checkpoint has completed.
+// judgeOutput validates the token and the checkpoint of an output ack, and returns nil if the ack may be applied. A repeated ack
+// gets the same answer as the first, even after its checkpoint has completed.
 func (m *Machine) judgeOutput(ref SubtaskRef, c *internalv1.AckOutput) *internalv1.CommandResult {
 	switch {
 	case ref.Subtask == nil:
@@ -79,7 +79,7 @@ func outputOf(j jobState, subtask uint64) *internalv1.AckedOutput {
 	return nil
 }
 
-// joinOutputs appends the new outputs to the existing ones, without changing the latter. Content that was split continues in the
+// joinOutputs appends the outputs in `more` to those in `have`, without modifying `have`. Content that was split continues in the
 // first output of the next part.
 func joinOutputs(have, more []*internalv1.SinkOutputHandle) []*internalv1.SinkOutputHandle {
 	if len(have) == 0 || len(more) == 0 {
@@ -162,7 +162,7 @@ func checkOutput(ref SubtaskRef, checkpoint uint64, number int, uid string, o *i
 	return ""
 }
 
-// OutputName returns the name of a checkpoint's output for the sink that has this number in frames.
+// OutputName returns the name of a checkpoint's output for a sink. `sink` is the number that identifies the sink in frames.
 func OutputName(sink uint32) string { return "output-" + strconv.FormatUint(uint64(sink), 10) }
 
 // OutputFile names the file of a unit, relative to the job's directory.

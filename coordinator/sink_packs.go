@@ -20,7 +20,7 @@ import (
 
 const packName = "pack-"
 
-// PackFile names the file of a pack that ends with a checkpoint, relative to the job's directory.
+// PackFile names the file of a pack that ends with checkpoint `last`, relative to the job's directory.
 func PackFile(token, last uint64, unique string) string {
 	return SharedDir + FilePrefix(token, last, 0) + packName + unique
 }
@@ -32,7 +32,7 @@ func packMayCome(j jobState, file string) bool {
 		slices.ContainsFunc(j.Sinks, func(s sinkState) bool { return !IsTakenOver(s) && s.Published < last })
 }
 
-// firstCheckpoint returns the lowest checkpoint whose output an entry may have.
+// firstCheckpoint returns the lowest checkpoint whose output an entry may contain.
 func firstCheckpoint(u *holdfastv1.OutputUnit) uint64 {
 	if u.Pack != nil {
 		return u.Prev + 1
@@ -40,7 +40,8 @@ func firstCheckpoint(u *holdfastv1.OutputUnit) uint64 {
 	return u.CheckpointId
 }
 
-// EntryOf returns the index of the unit of a checkpoint, or of the pack that spans the checkpoint; -1 if there is neither.
+// EntryOf returns the index of the given checkpoint's unit, or of the pack that spans the checkpoint. It returns -1 if there is
+// neither.
 func EntryOf(entries []*holdfastv1.OutputUnit, checkpoint uint64) int {
 	return slices.IndexFunc(entries, func(u *holdfastv1.OutputUnit) bool {
 		return firstCheckpoint(u) <= checkpoint && checkpoint <= u.CheckpointId
@@ -65,7 +66,7 @@ func (view *View) Packable(jobID, sinkID string) []*holdfastv1.OutputUnit {
 	return nil
 }
 
-// packed replaces entries of a sink by their pack.
+// `packed` replaces a run of a sink's entries with the pack that contains them.
 func (m *Machine) packed(j jobState, s sinkState, pack *holdfastv1.OutputUnit) *internalv1.CommandResult {
 	entries := m.packable(j, s)
 	first := slices.IndexFunc(entries, func(u *holdfastv1.OutputUnit) bool { return u.Prev == pack.GetPrev() })
@@ -103,7 +104,8 @@ func discardedOf(entries []*holdfastv1.OutputUnit, checkpoint uint64) []uint64 {
 	return nil
 }
 
-// withDiscarded returns a copy of an entry in which a checkpoint has these discarded records. Snapshots that are being written share the original.
+// withDiscarded returns a copy of an entry in which the given records are marked as discarded for the given checkpoint. Snapshots
+// that are being written share the original.
 func withDiscarded(u *holdfastv1.OutputUnit, checkpoint uint64, records []uint64) *holdfastv1.OutputUnit {
 	if u = proto.CloneOf(u); u.Pack == nil {
 		u.Discarded = records

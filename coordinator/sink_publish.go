@@ -25,7 +25,7 @@ func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublis
 			continue
 		}
 		s.NodeId, s.Incarnation, s.Token = t.NodeId, t.Incarnation, index
-		if !Gathered(sinkSpec(j, s)) || s.Problem.GetMetadata()[missingTopic] == "" { // a corrected program may come before the publisher's first try
+		if !Gathered(sinkSpec(j, s)) || s.Problem.GetMetadata()[missingTopic] == "" { // a corrected program may be submitted before the publisher's first try
 			s.Problem = nil
 		}
 		s.MaxBacklogBytes = cmp.Or(c.MaxBacklogBytes, s.MaxBacklogBytes)
@@ -38,7 +38,7 @@ func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublis
 	return &internalv1.CommandResult{FencingToken: index}
 }
 
-// applyRecordSink records what a publisher found or did. The token must be that of the current assignment. A repeated command
+// applyRecordSink records what a publisher found or did. The token must belong to the current assignment. A repeated command
 // succeeds and changes nothing.
 func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
@@ -83,8 +83,8 @@ func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandR
 	return &internalv1.CommandResult{FencingToken: s.Token}
 }
 
-// published records that a sink's output up to a unit is published. The position only rises, and must be an existing unit. If
-// another job continues the sink, it may also be any checkpoint after the border.
+// `published` records that a sink's output has been published up to a given unit. The position never decreases, and must refer to
+// an existing unit. If another job continues the sink, the position may also be any checkpoint after the border.
 func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (e *holdfastv1.Error, changed bool) {
 	n := c.GetPublished()
 	known := IsTakenOver(s) && n >= s.Border || EntryOf(s.Units, n) >= 0
@@ -113,8 +113,8 @@ func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (
 	return nil, true
 }
 
-// opened records that a sink's initial marker is written. It does so for every job that publishes for the sink, so that none writes
-// that marker again.
+// `opened` records that a sink's initial marker has been written. It updates every job that publishes for the sink, so that no job
+// writes the marker again.
 func (m *Machine) opened(s sinkState) {
 	if s.Opened {
 		return
@@ -126,8 +126,8 @@ func (m *Machine) opened(s sinkState) {
 	}
 }
 
-// closed records that a sink is closed to further publishing. Either this job took it over and has finished it, or the job has
-// ended and a job outside this cluster has taken the sink over.
+// `closed` records that a sink is closed to further publishing. Either this job took the sink over and has finished it, or the job
+// has ended and a job outside this cluster has taken the sink over.
 func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed bool) {
 	switch {
 	case IsTakenOver(s):
@@ -141,8 +141,8 @@ func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed 
 	return nil, true
 }
 
-// dropTakenOver removes a taken-over sink from the job's record. The flag decided is set if, because of a user's decision, the
-// marker at the original target does not show that the sink is finished. The job that created the sink then records that it is
+// dropTakenOver removes a taken-over sink from the job's record. `decided` is set if, because of a user's decision, the marker at
+// the original target does not show that the sink is finished. The job that created the sink then records that the sink is
 // finished.
 func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 	j.Sinks = slices.DeleteFunc(slices.Clone(j.Sinks), func(x sinkState) bool { return x == s })

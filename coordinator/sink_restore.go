@@ -11,10 +11,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A snapshot may contain output that was unpublished when it was written. A job restored from the snapshot first finishes the
-// original job's sinks, under their original ids and up to the snapshot. Only then does it publish its own output (rule E15).
+// A snapshot may contain output that was unpublished when the snapshot was written. A job restored from the snapshot first finishes
+// the original job's sinks, under their original ids and up to the snapshot. Only then does it publish its own output (rule E15).
 
-// forks reports whether the job that wrote a snapshot keeps running alongside the restored job.
+// `forks` reports whether the job that wrote a snapshot keeps running alongside the restored job.
 func forks(r *internalv1.Restore) bool {
 	return r.From.GetOutputMode() == holdfastv1.OutputMode_OUTPUT_MODE_FORK
 }
@@ -61,7 +61,7 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 			return restoreRefused(heir.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and job %q (%s), which was restored from the same job, has taken them over and is %s; end that job first (`holdfast stop` keeps its state), or use --fork to let both continue",
 				Quote(r.From.Path), heir.Spec.Name, heir.JobId, statusName(heir.Status)))
 		case outputWaits(heir):
-			// Its publishers are still working, and would publish after the new job's output.
+			// The other job's publishers are still working, and would publish after the new job's output.
 			return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
 				fmt.Sprintf("job %q (%s), which was restored from the same job, is %s and has yet to publish its output; try again when it has (`holdfast sink list` shows it, `holdfast sink discard` gives it up), restore from the newest checkpoint of that job, or use --fork",
 					heir.Spec.Name, heir.JobId, statusName(heir.Status)), "job_id", heir.JobId)
@@ -70,7 +70,7 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 	return nil
 }
 
-// goesOnWith reports whether j was restored to replace the other job, directly or through other replacements.
+// goesOnWith reports whether j was restored to replace the job `from`, directly or through other replacements.
 func (view *View) goesOnWith(j jobState, from string) bool {
 	for range view.jobs { // a chain is no longer
 		if j.GetRestore() == nil || forks(j.Restore) {
@@ -145,7 +145,7 @@ func (m *Machine) checkSinkSnapshots(r *internalv1.Restore) *holdfastv1.Error {
 }
 
 // takeOverSinks gives a new job the sinks of the snapshot that it starts from. If the job that wrote the snapshot has ended in this
-// cluster, it loses those sinks.
+// cluster, that job loses those sinks.
 func (m *Machine) takeOverSinks(j jobState, r *internalv1.Restore) {
 	if len(r.GetSinks()) == 0 {
 		return
@@ -167,8 +167,8 @@ func (m *Machine) takeOverSinks(j jobState, r *internalv1.Restore) {
 	m.touch(from)
 }
 
-// sinkTakenOver returns the record of a sink that a restored job must finish, or nil if it is already finished. The record accounts
-// for output that jobs of this cluster have published since the snapshot.
+// sinkTakenOver returns the record of a sink that a restored job must finish, or nil if the sink is already finished. The record
+// accounts for output that jobs of this cluster have published since the snapshot.
 func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfastv1.SinkSnapshot) sinkState {
 	if slices.Contains(m.byID[lineage(x.Id)].GetSettledSinks(), x.Id) {
 		return nil
@@ -190,7 +190,7 @@ func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfas
 		}
 	}
 	s.Units = slices.DeleteFunc(slices.Clone(s.Units), func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId <= s.Published })
-	if m.Has(feature.TopicIdentity) { // the snapshot may be of another cluster, with a higher version
+	if m.Has(feature.TopicIdentity) { // the snapshot may come from another cluster that has a higher version
 		s.MarkerTopics = x.MarkerTopics
 		inherit(s, same)
 	}
@@ -232,7 +232,7 @@ func (m *Machine) sinksOfID(id string) (out []sinkState) {
 	return out
 }
 
-// inherited reports whether the job that made a snapshot had itself taken a sink over.
+// `inherited` reports whether the job that made a snapshot had itself taken over the given sink.
 func inherited(r *internalv1.Restore, x *holdfastv1.SinkSnapshot) bool {
 	return lineage(x.Id) != r.JobId
 }

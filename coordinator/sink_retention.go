@@ -49,7 +49,7 @@ func releaseKept(j jobState, l *deletionList, s sinkState) {
 	})
 }
 
-// outputFiles adds the files of a job that its output needs, published or not.
+// outputFiles adds to `needed` the files that hold a job's output, whether or not the output is published.
 func outputFiles(j jobState, needed map[string]bool) {
 	for _, o := range j.AckedOutputs {
 		for _, x := range o.Outputs {
@@ -72,8 +72,8 @@ func outputFiles(j jobState, needed map[string]bool) {
 // IsURL reports whether a path is a full URL, and not relative to the job's directory.
 func IsURL(path string) bool { return strings.Contains(path, "://") }
 
-// UnitURL returns the URL of a unit's content. It lies below the directory of its job or savepoint, unless the manifest of a later job gave a
-// full URL.
+// UnitURL returns the URL of a unit's content. The content is stored under the directory of the unit's job or savepoint, unless the
+// manifest of a later job gave a full URL.
 func UnitURL(base, path string) string {
 	if IsURL(path) {
 		return path
@@ -82,7 +82,7 @@ func UnitURL(base, path string) string {
 }
 
 // unpublishedIn returns a job that still has to publish output from the files of a snapshot, or nil. That may be the ended job that
-// wrote the snapshot. The parameter owner is set for a checkpoint, which shares files with the other checkpoints of its job.
+// wrote the snapshot. `owner` is set for a checkpoint, which shares files with the other checkpoints of its job.
 func (view *View) unpublishedIn(path, owner string) jobState {
 	directory := path
 	if owner != "" {

@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// emptyBehind is how many units may wait in a sink before empty units are skipped, so that they do not use up MaxUnits. Skipping is
-// safe because each unit names its predecessor.
+// emptyBehind is the number of waiting units in a sink at which empty units start to be skipped, so that empty units do not use up
+// MaxUnits. Skipping is safe because each unit names its predecessor.
 const emptyBehind = 64
 
 // makeUnits creates one unit of output for each sink from a completed checkpoint. Only such units can be published (rule E6).
@@ -87,7 +87,7 @@ func lowestWatermark(j jobState, s sinkState, parts []*internalv1.SinkOutputHand
 	return lowest
 }
 
-// sequenceHash returns the hash of a sink's sequence up to unit n, given the hash of the sequence before it (rule E10). Two
+// sequenceHash returns the hash of a sink's sequence up to unit n, given the hash of the sequence before unit n (rule E10). Two
 // clusters restored from one backup give their units the same ids, and empty units the same content, so only their history
 // distinguishes them.
 func sequenceHash(before []byte, n uint64, content []byte) []byte {
@@ -124,7 +124,7 @@ func contentOf(h *holdfastv1.StateHandle) *holdfastv1.Content {
 	return &holdfastv1.Content{Handle: &holdfastv1.Content_File{File: &holdfastv1.FileHandle{Path: h.File, Size: h.Size, Sha256: h.Sha256}}}
 }
 
-// Contents returns the parts of a unit, or its one content.
+// Contents returns the contents of a unit: its parts, or its single content if it has no parts.
 func Contents(u *holdfastv1.OutputUnit) []*holdfastv1.Content {
 	if u.Content != nil {
 		return []*holdfastv1.Content{u.Content}
@@ -132,12 +132,12 @@ func Contents(u *holdfastv1.OutputUnit) []*holdfastv1.Content {
 	return u.Parts
 }
 
-// ContentSize returns the number of bytes that a content stands for.
+// ContentSize returns the size in bytes of the data that c holds or refers to.
 func ContentSize(c *holdfastv1.Content) uint64 {
 	return c.GetFile().GetSize() + uint64(len(c.GetInline()))
 }
 
-// unitFiles returns the files of units.
+// unitFiles returns the files of the given units.
 func unitFiles(units ...*holdfastv1.OutputUnit) (files []*holdfastv1.FileHandle) {
 	for _, u := range units {
 		for _, c := range Contents(u) {
@@ -149,7 +149,8 @@ func unitFiles(units ...*holdfastv1.OutputUnit) (files []*holdfastv1.FileHandle)
 	return files
 }
 
-// Backlog returns the totals of waiting entries. A pack counts in full until its last unit is published.
+// Backlog returns the number of units, records and bytes in the given waiting entries. A pack counts in full until its last unit is
+// published.
 func Backlog(entries []*holdfastv1.OutputUnit) (units, records, bytes uint64) {
 	for _, u := range entries {
 		units, records, bytes = units+max(u.Pack.GetUnits(), 1), records+u.Records, bytes+u.Size-u.Pack.GetIndexSize()

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// SinksOf numbers the sinks of a subtask's chain whose output the hosts publish, from 1
-// in the order of the specification; nil if it has none.
+// SinksOf returns the sinks in a subtask's chain whose output the hosts publish, or nil if there are none. The sinks are numbered
+// from 1 in the order of the specification.
 func (view *View) SinksOf(subtask uint64) []*holdfastv1.SinkId {
 	ref, ok := view.bySubtask[subtask]
 	if !ok {
@@ -90,29 +90,30 @@ type Publication struct {
 	Spec   *holdfastv1.SinkSpec
 	// Opened is set once the sink's initial marker is written.
 	Opened bool
-	// OpenedUnknown is set if finding the initial marker proves nothing (rule E13).
+	// OpenedUnknown is set if another cluster may have opened the sink and published since. Finding the initial marker then proves
+	// nothing (rule E13).
 	OpenedUnknown bool
 	// Published is the newest checkpoint whose output is recorded as published, or 0.
 	Published uint64
 	// PublishedHash is the hash of the sequence up to Published, or nil if it is unknown.
 	PublishedHash []byte
-	// Units lists the completed units to publish now, in order. It is empty while sinks that the job took over are unfinished.
+	// Units lists the completed units to publish now, in order. It is empty until the job's taken-over sinks have finished.
 	Units []*holdfastv1.OutputUnit
-	// Newest is the last unit of the sequence, even if it is not in Units yet, or 0.
+	// Newest is the last unit of the sequence, even if that unit is not in Units yet. It is 0 if the sequence is empty.
 	Newest uint64
 	// Border is the checkpoint at which a taken-over sink ends. Close is set if the sink must then be closed.
 	Border uint64
 	Close  bool
 	// BaseURL is the directory that the units' paths are relative to, unless a path is a full URL. It is "" if there are no files.
 	BaseURL string
-	// MarkerTopics lists the topics that were the sink's first topic before a redirection. Its marker may be on one of them.
+	// MarkerTopics lists the topics that were the sink's first topic before a redirection. The sink's marker may be on one of them.
 	MarkerTopics []string
 	// Resolved is the value that the user has declared for a lost marker.
 	Resolved *uint64
 	Problem  *holdfastv1.Error
 }
 
-// Publications lists the sinks that a node's process is to publish, by job.
+// Publications lists the sinks that a node's process should publish, grouped by job.
 func (view *View) Publications(nodeID, incarnation string) []Publication {
 	var out []Publication
 	for _, j := range view.jobs {
@@ -135,7 +136,7 @@ func (view *View) PublicationOf(jobID, sinkID string, token uint64) (Publication
 	return publicationOf(j, s), true
 }
 
-// OtherPublications lists all sinks of a job except the given one, on whichever node they are published.
+// OtherPublications lists all sinks of a job except the given one, regardless of which node publishes them.
 func (view *View) OtherPublications(jobID, sinkID string) (out []Publication) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -199,7 +200,7 @@ func snapshotSinks(j jobState, checkpoint uint64) []*holdfastv1.SinkSnapshot {
 	return out
 }
 
-// absolute returns a unit whose files are named by their URLs.
+// `absolute` returns u with its file paths replaced by full URLs.
 func absolute(base string, u *holdfastv1.OutputUnit) *holdfastv1.OutputUnit {
 	if len(unitFiles(u)) > 0 {
 		u = proto.CloneOf(u)
@@ -210,7 +211,8 @@ func absolute(base string, u *holdfastv1.OutputUnit) *holdfastv1.OutputUnit {
 	return u
 }
 
-// WaitingOutput returns all entries of a sink that are not published, with the directory of their files. They are shared with the machine.
+// WaitingOutput returns all entries of a sink that are not published, with the directory of their files. The entries are shared
+// with the machine.
 func (view *View) WaitingOutput(jobID, sinkID string) (entries []*holdfastv1.OutputUnit, base string) {
 	if s := sinkOf(view.byID[jobID], sinkID); s != nil {
 		return s.Units, baseURL(view.byID[jobID], s)
@@ -218,7 +220,8 @@ func (view *View) WaitingOutput(jobID, sinkID string) (entries []*holdfastv1.Out
 	return nil, ""
 }
 
-// ProgramSinks lists the sinks whose output goes to a program's function: those of the named job's operator, in all of its generations.
+// ProgramSinks lists the sinks that deliver the given operator's output to a function in a program. It covers all generations of
+// the named job.
 func (view *View) ProgramSinks(jobName, operatorUID string) (out []Publication) {
 	for _, j := range view.jobs {
 		for _, s := range j.Sinks {
@@ -239,7 +242,7 @@ func (view *View) SinkSpecOf(jobID, sinkID string) *holdfastv1.SinkSpec {
 	return nil
 }
 
-// shownProblem returns the problem of a sink, with the names of the job and the sink in the commands that it suggests.
+// shownProblem returns a sink's problem for display. It fills the job and sink names into the commands that the problem suggests.
 func shownProblem(j jobState, s *internalv1.Sink) *holdfastv1.Error {
 	e := proto.CloneOf(s.Problem)
 	if e != nil {
@@ -268,7 +271,7 @@ func (view *View) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	return out
 }
 
-// held returns a sink whose backlog holds back periodic checkpoints, or nil.
+// `held` returns a sink whose backlog holds back periodic checkpoints, or nil.
 func held(j jobState) sinkState {
 	if i := slices.IndexFunc(j.Sinks, func(s sinkState) bool { return backlogAbove(s, 1) }); i >= 0 {
 		return j.Sinks[i]
@@ -276,8 +279,8 @@ func held(j jobState) sinkState {
 	return nil
 }
 
-// OutputBacklog reports whether so much output of a sink waits that no more units should be made. Output then collects in the spools, and
-// clients wait.
+// OutputBacklog reports whether a sink has so much waiting output that no more units should be made. Output then collects in the
+// spools, and clients wait.
 func OutputBacklog(j jobState) bool { return held(j) != nil }
 
 // backlogAbove reports whether a sink has reached 1/divisor of its limit of entries or bytes (rule K7).

@@ -12,13 +12,13 @@ import (
 // In the log, a list of positions or splits stores each topic id and the cluster id only once. An element without an id has the
 // same id as the element before it. With 1,000 partitions, the ids would otherwise make up more than half of a checkpoint.
 
-// origins tracks the most recent id of each topic, and of the cluster, while such a list is traversed.
+// `origins` tracks the most recent id of each topic, and of the cluster, while a list of positions or splits is traversed.
 type origins struct {
 	topics  map[string][]byte
 	cluster string
 }
 
-// next takes the stored ids of the next element, and returns them with omitted ids filled in.
+// `next` takes the stored ids of the next element, and returns them with omitted ids filled in.
 func (o *origins) next(topic string, topicID []byte, cluster string) ([]byte, string) {
 	if len(topicID) > 0 {
 		if o.topics == nil {
@@ -32,7 +32,7 @@ func (o *origins) next(topic string, topicID []byte, cluster string) ([]byte, st
 	return o.topics[topic], o.cluster
 }
 
-// short returns the ids that the next element must store, leaving out those that repeat.
+// `short` returns the ids that the next element must store, leaving out those that repeat.
 func (o *origins) short(topic string, topicID []byte, cluster string) ([]byte, string) {
 	lastTopic, lastCluster := o.next(topic, nil, "")
 	o.next(topic, topicID, cluster)
@@ -56,7 +56,7 @@ func ShortenPositions(ps []*holdfastv1.Position, clusterVersion uint32) {
 	}
 }
 
-// FillSplits gives each split its ids, in place.
+// FillSplits fills in the omitted topic and cluster ids of each split, in place.
 func FillSplits(splits []*holdfastv1.Split) {
 	var o origins
 	for _, s := range splits {

@@ -13,18 +13,19 @@ import (
 )
 
 // The readings of a job record the offsets at which the job began to read its Kafka topics again. They belong to its state: a
-// restore keeps them, and a fresh start drops them. cmd/internal/deadletters/DESIGN.md has the rule that needs them.
+// restore keeps them, and a fresh start drops them. cmd/internal/deadletters/DESIGN.md describes the rule that depends on them.
 const (
-	// maxReadings and maxReadingBytes bound the readings of a job. Beyond these limits, the two oldest readings are merged.
+	// maxReadings and maxReadingBytes limit the number and the total size of a job's readings. Beyond these limits, the two oldest
+	// readings are merged.
 	maxReadings, maxReadingBytes = 16, 128 << 10
-	// maxReadingPartitions bounds the offsets of one topic.
+	// maxReadingPartitions is the maximum number of offsets that a reading stores for one topic.
 	maxReadingPartitions = 1 << 14
 	// notMoved is the offset of a partition that continues as before.
 	notMoved = -1
 )
 
 // startReadings gives a job the readings of its restore point. It adds a new reading unless the job continues exactly where the
-// earlier job stopped. That job, the parameter from, may be nil.
+// earlier job stopped. `from` is the earlier job, and may be nil.
 func (m *Machine) startReadings(j, from jobState) {
 	if !m.Has(feature.Readings) {
 		return
@@ -41,7 +42,7 @@ func endedAt(j jobState, checkpoint uint64) bool {
 	return c != nil && c.Id == checkpoint && (IsCut(c) || stops(c) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FINISHED)
 }
 
-// addReading gives a reading its id and appends it, if the job reads Kafka.
+// addReading assigns an id to a reading and appends it to the job's readings, if the job reads from Kafka.
 func addReading(j jobState, r *holdfastv1.Reading) {
 	if !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return traits.OfSource(o.Source).GetReadsTopics() }) {
 		return
@@ -63,8 +64,8 @@ func newestReading(j jobState) *holdfastv1.Reading {
 	return j.Readings[len(j.Readings)-1]
 }
 
-// noteStarts adds the first splits of a source to the job's own reading. If the splits came later, or the job has no reading of its
-// own, it adds to the newest reading only the topics that no reading names.
+// noteStarts adds the initial splits of a source to the job's own reading. If the splits came later, or the job has no reading of
+// its own, noteStarts instead extends the newest reading, and only with topics that no reading mentions.
 func noteStarts(j jobState, v vertexState, first bool) {
 	if len(j.Readings) == 0 || !traits.OfSource(sourceOf(j, v)).GetReadsTopics() {
 		return
@@ -81,7 +82,7 @@ func noteStarts(j jobState, v vertexState, first bool) {
 	boundReadings(j)
 }
 
-// noteSeek starts a reading at the positions that a seek sets in a checkpoint. checkpoint is 0 if the job has none.
+// noteSeek starts a reading at the positions that a seek sets in a checkpoint. `checkpoint` is 0 if the job has no checkpoint.
 func (m *Machine) noteSeek(j jobState, v vertexState, checkpoint uint64) {
 	if !m.Has(feature.Readings) || !traits.OfSource(sourceOf(j, v)).GetReadsTopics() {
 		return
@@ -90,8 +91,8 @@ func (m *Machine) noteSeek(j jobState, v vertexState, checkpoint uint64) {
 	addReading(j, &holdfastv1.Reading{CheckpointId: checkpoint, Starts: starts})
 }
 
-// startsOf returns an offset for each split of a source, by topic. The offset is the split's position or, if it has none, the
-// result of the given function.
+// startsOf returns an offset for each split of a source, by topic. The offset is the split's position or, if the split has no
+// position, the result of calling `otherwise`.
 func startsOf(v vertexState, positions []*holdfastv1.Position, otherwise func(*holdfastv1.Split) int64) (starts []*holdfastv1.ReadingStart) {
 	offsets := map[splitKey]int64{}
 	for _, p := range positions {
@@ -127,7 +128,7 @@ func startIn(r *holdfastv1.Reading, topic string) *holdfastv1.ReadingStart {
 	return nil
 }
 
-// includeStart extends a reading so that it also covers the records from another start onwards.
+// includeStart extends a reading so that it also covers the records from the start `other` onwards.
 func includeStart(r *holdfastv1.Reading, other *holdfastv1.ReadingStart) {
 	start := startIn(r, other.Topic)
 	if start == nil {

@@ -10,11 +10,12 @@ import (
 )
 
 // A seek moves a source by replacing the positions in the job's next restore point, so restarts, savepoints and new program
-// versions need no special rule. For a running job, the subtasks stop at a checkpoint; the entry that completes it sets the new
-// positions and restarts them. For a job that is not running, the seek changes the newest completed checkpoint, or else the job's
-// restore point, or else the discovered splits.
+// versions need no special rule. For a running job, the subtasks stop at a checkpoint. The entry that completes this checkpoint
+// sets the new positions and restarts the subtasks. For a job that is not running, the seek changes the newest completed
+// checkpoint, or else the job's restore point, or else the discovered splits.
 
-// applySeek moves a source. The result names the checkpoint that will get the positions, or 0 if they are already in effect.
+// applySeek moves a source. The result names the checkpoint that will get the positions, or 0 if the positions are already in
+// effect.
 func (m *Machine) applySeek(c *internalv1.SeekSource) *internalv1.CommandResult {
 	key := requestKey("seek", c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -102,7 +103,7 @@ func (m *Machine) moveNewest(j jobState, c *internalv1.SeekSource) *holdfastv1.E
 	switch {
 	case chk != nil:
 		m.takeSought(j, chk)
-		chk.ExternalPath = "" // its metadata file has the old positions
+		chk.ExternalPath = "" // the checkpoint's metadata file contains the old positions
 	case j.Restore != nil && restorePositions(j, v.OperatorUid) != nil:
 		j.Restore.Times = nil
 		for _, r := range j.Restore.Positions {
@@ -144,7 +145,7 @@ func (m *Machine) takeSought(j jobState, chk *holdfastv1.Checkpoint) {
 	j.SoughtUid, j.Sought = "", replaced
 }
 
-// ownPositions returns the seek's positions for the splits that occur in the list have.
+// ownPositions returns the seek's positions for the splits that occur in `have`.
 func ownPositions(have, sought []*holdfastv1.Position) (own []*holdfastv1.Position) {
 	for _, s := range sought {
 		if positionOf(have, s) != nil {
@@ -199,7 +200,7 @@ func (m *Machine) movedPositions(have, sought []*holdfastv1.Position) (moved, re
 	return moved, replaced
 }
 
-// moveSplits moves the recorded starts of a source that nobody has read yet.
+// moveSplits moves the recorded start offsets of a source that has not been read yet.
 func moveSplits(v vertexState, sought []*holdfastv1.Position) (replaced []*holdfastv1.Position) {
 	FillSplits(v.Splits)
 	for _, s := range v.Splits {
@@ -228,7 +229,7 @@ func forgetGap(j jobState, p *holdfastv1.Position) {
 	j.AcceptedGaps = kept
 }
 
-// PositionsOf returns the positions from which a source would continue after a restart, and the checkpoint that has them.
+// PositionsOf returns the positions from which a source would continue after a restart, and the checkpoint that contains them.
 func (view *View) PositionsOf(jobID, uid string) (positions []*holdfastv1.Position, checkpoint uint64) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -249,7 +250,7 @@ func (view *View) PositionsOf(jobID, uid string) (positions []*holdfastv1.Positi
 	return positions, chk.GetId()
 }
 
-// MovedFrom returns the positions that a seek has replaced, until the next checkpoint completes.
+// MovedFrom returns the positions that a seek has replaced. They are available until the next checkpoint completes.
 func (view *View) MovedFrom(jobID string) []*holdfastv1.Position {
 	if j := view.byID[jobID]; j != nil && j.SoughtUid == "" {
 		return FullPositions(j.Sought)

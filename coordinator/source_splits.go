@@ -66,7 +66,7 @@ func (m *Machine) failAtStart(index uint64, j jobState, v vertexState, e *holdfa
 	m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_FAILED, e, timeMs)
 }
 
-// vertexOf finds the chain of a source.
+// vertexOf returns the vertex that runs the source with the given uid.
 func vertexOf(j jobState, uid string) vertexState {
 	for _, v := range j.Vertices {
 		if v.OperatorUid == uid && hasSource(v) {
@@ -164,7 +164,7 @@ func (view *View) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
 	return out
 }
 
-// SplitsOf holds what a subtask's stream needs to know about splits in addition to its Assign.
+// SplitsOf holds what a subtask's stream needs to know about splits in addition to the subtask's Assign message.
 type SplitsOf struct {
 	// First counts the subtask's splits from the first discovery. Added lists its later splits, in order, with their recorded
 	// starts.
@@ -219,8 +219,8 @@ const (
 	keysSpread = "keys_spread"
 )
 
-// refuseSplits suspends a job whose source has new partitions that it cannot read, because keys have moved to them. The user may
-// let the job continue without those partitions.
+// refuseSplits suspends a job whose source has new partitions that the job cannot read, because keys have moved to those
+// partitions. The user may let the job continue without those partitions.
 func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []*holdfastv1.Split, timeMs int64) *internalv1.CommandResult {
 	before := fmt.Sprintf(
 		"the source %q has %d splits more, beginning with %s/%d, and this job does not read them: it is co-partitioned, so that its key groups are the partitions that it began with, and keys have moved to the new ones; stop it with a savepoint and begin a new job",
@@ -244,7 +244,7 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 }
 
 // partitioningOf returns the partitioning problem that suspended a job, or "". Current clients may report such a problem to a
-// cluster of an earlier version, whose other nodes do not know it.
+// cluster of an earlier version, whose other nodes do not recognize the problem.
 func (m *Machine) partitioningOf(j jobState) string {
 	if !m.Has(feature.PartitionChecks) {
 		return ""
@@ -252,8 +252,8 @@ func (m *Machine) partitioningOf(j jobState) string {
 	return j.Reason.GetMetadata()[partitioningKey]
 }
 
-// partitioningAccepted reports whether clients should skip the check for keys in several partitions: either the user has accepted
-// them, or the cluster version offers no way to accept them.
+// partitioningAccepted reports whether clients should skip the check for keys in several partitions. That is the case if the user
+// has accepted such keys, or if the cluster version offers no way to accept them.
 func (view *View) partitioningAccepted(j jobState) bool {
 	return j.PartitioningAccepted || !view.Has(feature.PartitionChecks)
 }

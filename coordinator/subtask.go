@@ -48,7 +48,7 @@ func (m *Machine) applyFlush(index uint64, c *internalv1.Flush) *internalv1.Comm
 	}
 	if e := m.keyed.Apply(c.SubtaskId, c.Sections, c.TimeMs, c.Divide); e != nil {
 		m.nameState(ref, e)
-		// A flush that the state refuses is the program's fault.
+		// If the keyed state refuses a flush, the program is at fault.
 		m.remember(ref, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER, c.TimeMs)
 		ref.Subtask.Refusal = e
 		m.abortPending(ref.Job, e, c.TimeMs)
@@ -60,8 +60,8 @@ func (m *Machine) applyFlush(index uint64, c *internalv1.Flush) *internalv1.Comm
 	return m.answer(ref.Subtask, nil)
 }
 
-// nameState prefixes a refusal with the name of the state that it mentions by number, and adds how the job can continue without
-// losing state.
+// nameState prefixes an error with the name of the state that the error mentions by number. It also adds advice on how the job can
+// continue without losing state.
 func (m *Machine) nameState(ref SubtaskRef, e *holdfastv1.Error) {
 	key := e.Metadata["key"]
 	delete(e.Metadata, "key")
@@ -113,7 +113,8 @@ func (m *Machine) applyReady(index uint64, c *internalv1.Ready) *internalv1.Comm
 	return res
 }
 
-// applyFinish ends a subtask. Its final state and positions represent it in the pending checkpoint and in all later ones.
+// applyFinish ends a subtask. The subtask's final state and positions stand in for it in the pending checkpoint and in all later
+// ones.
 func (m *Machine) applyFinish(index uint64, c *internalv1.Finish) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if ref.Subtask != nil && OnHost(ref.Job) {
@@ -151,9 +152,8 @@ func (m *Machine) finish(index uint64, ref SubtaskRef, c *internalv1.Finish) *in
 	return res
 }
 
-// applyAssign gives subtasks to streams. The restore point is chosen here, at
-// this index, and every pending checkpoint is aborted by the same entry
-// (invariant 4), so that none can mix attempts.
+// applyAssign gives subtasks to streams. The restore point is chosen here, at this index, and every pending checkpoint is aborted
+// by the same entry (invariant 4), so that no checkpoint can mix attempts.
 func (m *Machine) applyAssign(index uint64, c *internalv1.Assign) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil {
@@ -256,8 +256,8 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 		return m.answer(st, fenced(st))
 	}
 	if other, ok := m.bySession[c.SessionId]; ok && other != st.Id || !Resumable(ref) && c.SessionId != st.SessionId {
-		// State on a host, and output that is in no checkpoint, are tied to the attempt or its home. Another stream needs an
-		// Assign.
+		// State on a host, and output that is not yet part of a checkpoint, are tied to the attempt or its home. Another stream
+		// needs an Assign.
 		return m.answer(st, fenced(st))
 	}
 	if c.SessionId != st.SessionId {
@@ -359,7 +359,7 @@ func (m *Machine) failAll(index uint64, j jobState, e *holdfastv1.Error, class h
 	m.restart(index, j, e, failedAt{nowMs: timeMs, jitter: jitter, backingOff: backingOff})
 }
 
-// restart applies the restart strategy after a failure: the job either waits for its restart delay or fails.
+// `restart` applies the restart strategy after a failure: the job either waits for its restart delay or fails.
 func (m *Machine) restart(index uint64, j jobState, e *holdfastv1.Error, at failedAt) {
 	delay, ok := nextRestart(j, at)
 	if !ok {
@@ -379,7 +379,7 @@ func anyFailed(j jobState) (found bool) {
 	return found
 }
 
-// fence makes every token that was ever given out for the subtask invalid.
+// `fence` invalidates every token that was ever issued for the subtask.
 func (m *Machine) fence(index uint64, st subtaskState, status holdfastv1.SubtaskStatus) {
 	st.Attempt, st.FencingToken, st.LastSeq, st.Refusal = index, index, 0, nil
 	st.NodeId, st.InstanceId, st.ProcessId = "", "", ""
@@ -397,7 +397,7 @@ func (m *Machine) setSession(st subtaskState, session string) {
 	}
 }
 
-// remember adds a failure to a job's exception history. Call it before fence, which forgets who held the attempt.
+// `remember` adds a failure to a job's exception history. Call it before `fence`, which forgets who held the attempt.
 func (m *Machine) remember(ref SubtaskRef, e *holdfastv1.Error, class holdfastv1.ExceptionClass, timeMs int64) {
 	m.metrics.failures.WithLabelValues(ReasonName(e.GetReason())).Inc()
 	ref.Job.Exceptions = append(ref.Job.Exceptions, &holdfastv1.ExceptionRecord{
@@ -409,7 +409,7 @@ func (m *Machine) remember(ref SubtaskRef, e *holdfastv1.Error, class holdfastv1
 	}
 }
 
-// suspends reports whether a failure suspends the job because no restart can fix it.
+// `suspends` reports whether a failure suspends the job because no restart can fix it.
 func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 	switch e.GetReason() {
 	case holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE,

@@ -8,11 +8,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// When a node stops, attempts that are tied to their streams leave it at a checkpoint. Such an attempt and its region pause at the
-// barrier, and the entry that completes the checkpoint ends them. The next attempt therefore processes no record twice. This needs
-// cluster version 7. From version 8, subtasks that the driver moves to another node or process leave in the same way.
+// When a node stops, attempts that are tied to their streams leave the node at a checkpoint. Such an attempt and its region pause
+// at the barrier, and the entry that completes the checkpoint ends them. The next attempt therefore processes no record twice. This
+// needs cluster version 7. From version 8, subtasks that the driver moves to another node or process leave in the same way.
 
-// LeavesAtCheckpoint reports whether a node that stops should keep the attempt of a subtask until a checkpoint.
+// LeavesAtCheckpoint reports whether a stopping node should keep running a subtask's attempt until the next checkpoint.
 func (view *View) LeavesAtCheckpoint(ref SubtaskRef) bool {
 	j := ref.Job
 	return view.Has(feature.Draining) && CheckpointsEnabled(j) && !Resumable(ref) && !OutputBacklog(j) &&
@@ -33,7 +33,7 @@ func (m *Machine) markLeaving(j jobState, c *internalv1.BeginCheckpoint) {
 	})
 }
 
-// anyLeavesAt reports whether an attempt ends with a checkpoint.
+// anyLeavesAt reports whether any attempt ends with the given checkpoint.
 func anyLeavesAt(j jobState, checkpoint uint64) (found bool) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.LeavesAt == checkpoint })
 	return found

@@ -10,33 +10,33 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// One record can end every attempt that reads it: user code fails on it, it kills the process, or it takes longer than the
+// One record can end every attempt that reads it: the record may make user code fail, kill the process, or take longer than the
 // checkpoint timeout. The machine therefore counts ended attempts by record. If the record is unknown, the next attempts report
-// each record before they process it (docs/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6 it also covers
-// records from other subtasks, which are identified by the source record that they derive from.
+// each record before they process it (docs/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6, the mechanism
+// also covers records from other subtasks, which are identified by the source record that they derive from.
 const (
 	// silentEnds is how many attempts may end without an explanation before the next one reports its records.
 	silentEnds = 2
 	// culpritEnds is how many attempts must end on the same record before that record is blamed.
 	culpritEnds = 3
-	// outageMs is how long a record is retried if the program itself reports the failure, since a service that its code needs may
-	// be down.
+	// outageMs is how long a record is retried if the program itself reports the failure, since the cause may be an outage of a
+	// service that the program needs.
 	outageMs = 10 * 60 * 1000
-	// maxSuspected limits the suspect records that are remembered for each subtask.
+	// maxSuspected limits the number of suspect records that are remembered for each subtask.
 	maxSuspected = 16
 )
 
 // An end describes how an attempt ended.
 type end struct {
-	// record is the record that was being processed, or nil if that is unknown.
+	// `record` is the record that was being processed, or nil if that is unknown.
 	record *holdfastv1.RecordPlace
-	// The field why is the failure that the program reported, or nil if it reported none.
+	// `why` is the failure that the program reported, or nil if the program reported none.
 	why    *holdfastv1.Error
 	timeMs int64
 }
 
-// countEnd counts an ended attempt against the record that it was processing. It returns an error, which suspends the job, if the
-// record keeps ending attempts and the program does not allow failed records.
+// countEnd counts an ended attempt against the record that the attempt was processing. It returns an error, which suspends the job,
+// if the record keeps ending attempts and the program does not allow failed records.
 func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 	st := ref.Subtask
 	if !m.Has(feature.FailedRecords) || !CheckpointsEnabled(ref.Job) && e.why == nil {
@@ -68,7 +68,7 @@ func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 }
 
 // passOver marks a record as failed for the next attempts of the subtask that reads it. If the record ended attempts downstream of
-// an edge, it is also marked in all subtasks that may receive records derived from it.
+// an edge, the record is also marked in all subtasks that may receive records derived from it.
 func passOver(ref SubtaskRef, record *holdfastv1.RecordPlace) {
 	add := func(st subtaskState) {
 		st.FailedRecords = append(st.FailedRecords, record)
@@ -160,7 +160,7 @@ func regionMoved(j jobState, v vertexState, p *holdfastv1.Checkpoint) (yes bool)
 	return yes
 }
 
-// moved reports whether positions are beyond those at which a new attempt would begin.
+// `moved` reports whether the positions in `to` are beyond the positions at which a new attempt would begin.
 func moved(from []*holdfastv1.Split, to []*holdfastv1.Position) bool {
 	return slices.ContainsFunc(to, func(p *holdfastv1.Position) bool {
 		return slices.ContainsFunc(from, func(s *holdfastv1.Split) bool {

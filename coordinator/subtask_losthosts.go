@@ -10,16 +10,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job can kill its host in a way that no memory budget foresees. It then moves to the next node, starts from the same checkpoint,
-// and kills that node too. The log cannot distinguish such a death from a power cut, but it can see that the job makes no progress
-// in between.
+// A job can kill its host in a way that no memory budget foresees. The job then moves to the next node, starts from the same
+// checkpoint, and kills that node too. The log cannot distinguish such a death from a power cut, but it can see that the job makes
+// no progress in between.
 const (
 	// fatalHosts is how many hosts a job may lose in a row, within fatalWithinMs, before it is suspended.
 	fatalHosts    = 3
 	fatalWithinMs = 10 * 60 * 1000
 )
 
-// countLostHost counts the loss of a subtask's host against its job. The error suspends the job.
+// countLostHost counts the loss of a subtask's host against its job. If it returns an error, that error suspends the job.
 func (m *Machine) countLostHost(index uint64, ref SubtaskRef, timeMs int64) *holdfastv1.Error {
 	j := ref.Job
 	if !m.Has(feature.LostHostLimit) || !CheckpointsEnabled(j) || !Assignable(j.Status) {
@@ -47,7 +47,7 @@ func (m *Machine) countLostHost(index uint64, ref SubtaskRef, timeMs int64) *hol
 		fatalHosts, strings.Join(lost.Names, ", ")), "nodes", strings.Join(lost.Names, ","))
 }
 
-// countRestartedHost counts a node that has started again against the jobs whose subtasks still ran there.
+// countRestartedHost counts a node's restart as a lost host for each job that still had subtasks running on that node.
 func (m *Machine) countRestartedHost(index uint64, node string, timeMs int64) {
 	for _, j := range m.jobs {
 		ForSubtasks(j, func(v vertexState, st subtaskState) {
@@ -63,7 +63,8 @@ func (m *Machine) countRestartedHost(index uint64, node string, timeMs int64) {
 }
 
 // forgetLostHosts clears the count of lost hosts if a checkpoint shows progress: a source has advanced, or the checkpoint is the
-// second since the loss. The first checkpoint may come before any record. It runs before the checkpoint becomes the newest one.
+// second since the loss. The first checkpoint may come before any record. forgetLostHosts runs before the checkpoint becomes the
+// newest one.
 func forgetLostHosts(j jobState, p *holdfastv1.Checkpoint) {
 	if j.LostHosts == nil {
 		return

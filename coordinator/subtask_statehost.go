@@ -7,11 +7,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// In a job without checkpoints, the state of a backend on hosts exists in only one node process: the subtask's home. The first
-// assignment chooses the home. It is lost only if that process ends or stays silent. The job is then suspended, because it must
-// never continue with part of its state missing.
+// In a job without checkpoints, state that a backend keeps on hosts exists in only one node process: the subtask's home. The first
+// assignment chooses the home. The home is lost only if that process ends or stays silent. The job is then suspended, because it
+// must never continue with part of its state missing.
 
-// HasHome reports whether the subtasks of a job are tied to the nodes that hold their state, because it has no checkpoints.
+// HasHome reports whether the subtasks of a job are tied to the nodes that hold their state, because the job has no checkpoints.
 func HasHome(j jobState) bool { return OnHost(j) && !CheckpointsEnabled(j) }
 
 // checkHome refuses an assignment to a process that is gone or is not the subtask's home.
@@ -29,7 +29,7 @@ func (m *Machine) checkHome(ref SubtaskRef, t *internalv1.AssignTarget) *holdfas
 	return nil
 }
 
-// makeHome makes the target of the first assignment the home.
+// makeHome makes the target of a subtask's first assignment the subtask's home.
 func makeHome(index uint64, ref SubtaskRef, t *internalv1.AssignTarget) {
 	if st := ref.Subtask; HasHome(ref.Job) && st.HomeNodeId == "" {
 		st.HomeNodeId, st.HomeIncarnation, st.HomeOrigin = t.NodeId, t.Incarnation, index
@@ -37,7 +37,7 @@ func makeHome(index uint64, ref SubtaskRef, t *internalv1.AssignTarget) {
 }
 
 // applyLoseHost records that a node process has been silent for too long. A delayed entry does not affect homes that were created
-// after it was proposed.
+// after the entry was proposed.
 func (m *Machine) applyLoseHost(index uint64, c *internalv1.LoseHost) *internalv1.CommandResult {
 	found := m.loseHomes(index, c.TimeMs, c.Error, func(st subtaskState) bool {
 		return st.HomeNodeId == c.NodeId && st.HomeIncarnation == c.Incarnation && st.HomeOrigin <= c.Through
@@ -48,8 +48,8 @@ func (m *Machine) applyLoseHost(index uint64, c *internalv1.LoseHost) *internalv
 	return &internalv1.CommandResult{}
 }
 
-// loseHomes marks the homes that match as lost, fences their subtasks and suspends
-// their jobs, whatever state those are in.
+// loseHomes marks the homes that satisfy `match` as lost, fences their subtasks, and suspends their jobs regardless of the jobs'
+// status.
 func (m *Machine) loseHomes(index uint64, timeMs int64, why *holdfastv1.Error, match func(subtaskState) bool) (found bool) {
 	for _, j := range m.jobs {
 		if Ended(j.Status) || !HasHome(j) {
@@ -103,7 +103,7 @@ func forgetLost(j jobState) {
 	})
 }
 
-// Home is the process that has the state of a subtask without checkpoints.
+// Home is the node process that holds a subtask's state in a job without checkpoints.
 type Home struct {
 	NodeID, Incarnation string
 	// Origin is the index of the Assign that created the home. State that a host keeps from another origin is useless.
@@ -111,8 +111,8 @@ type Home struct {
 	Lost   bool
 }
 
-// HomeElsewhere returns the client address of another node if a waiting subtask, which this stream could run, has its only state there. An
-// idle stream of the job should go to that node.
+// HomeElsewhere returns the client address of another node if that node holds the only state of a waiting subtask that this stream
+// could run. An idle stream of the job should move to that node.
 func (view *View) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (address string, ok bool) {
 	j := view.byID[jobID]
 	if j == nil || !HasHome(j) || !Assignable(j.Status) {
@@ -137,8 +137,8 @@ func (view *View) leadsAway(to *internalv1.Node, from string) bool {
 	return to.NodeId != from && (own == nil || own.ClientAddress != to.ClientAddress)
 }
 
-// HomesOfRegions locates the state of waiting subtasks that must start together. It returns how many have their state on the given node, and
-// the client addresses of the other nodes, each once for every stream that is needed there.
+// HomesOfRegions locates the state of waiting subtasks that must start together. `here` is the number of subtasks whose state is on
+// the given node. `elsewhere` lists the client addresses of the other nodes, with one element for each stream that is needed there.
 func (view *View) HomesOfRegions(jobID, nodeID string) (here int, elsewhere []string) {
 	j := view.byID[jobID]
 	if j == nil || !HasHome(j) || !Assignable(j.Status) {
@@ -160,8 +160,8 @@ func (view *View) HomesOfRegions(jobID, nodeID string) (here int, elsewhere []st
 	return here, elsewhere
 }
 
-// IsHome reports whether a process may run a subtask without checkpoints. Only the process with its state may, or any process if there is no
-// state yet.
+// IsHome reports whether a node process may run a subtask of a job without checkpoints. Only the process that holds the subtask's
+// state may do so. If there is no state yet, any process may.
 func IsHome(st subtaskState, node, incarnation string) bool {
 	return st.HomeNodeId == "" || !st.HomeLost && st.HomeNodeId == node && st.HomeIncarnation == incarnation
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // A client counts from the start of its attempt. The subtask's entry in the job record holds the counts of the restore point, an
-// ack holds the sum of those two, and Restore holds the counts of earlier generations. A record therefore counts once, however
-// often it is processed.
+// ack holds the sum of the client's and the restore point's counts, and Restore holds the counts of earlier generations. A record
+// therefore counts once, however often it is processed.
 
-// Limits on the notices of one subtask: their number, and the lengths of kind and text.
+// Limits on the notices of one subtask: their number, and the lengths of each notice's kind and text.
 const maxNotices, maxNoticeKind, maxNoticeText = 16, 32, 512
 
 // BoundTotals limits the totals that a client reports to one entry for each operator of the chain, with a bounded number of short notices.
@@ -41,7 +41,7 @@ func prefix(text string, bytes int) string {
 func sum(a, b uint64) uint64    { return a + b }
 func larger(a, b uint64) uint64 { return max(a, b) }
 
-// combine returns new totals by applying the function count to the counters of a and b. It keeps the first notice of each kind.
+// `combine` returns new totals by applying `count` to the counters of `a` and `b`. It keeps the first notice of each kind.
 func combine(a, b *holdfastv1.OperatorTotals, count func(a, b uint64) uint64) *holdfastv1.OperatorTotals {
 	t := &holdfastv1.OperatorTotals{
 		OperatorUid: a.OperatorUid, RecordsIn: count(a.RecordsIn, b.RecordsIn), RecordsOut: count(a.RecordsOut, b.RecordsOut),
@@ -56,7 +56,8 @@ func combine(a, b *holdfastv1.OperatorTotals, count func(a, b uint64) uint64) *h
 	return t
 }
 
-// mergeTotals combines lists by operator, in the order in which the operators first appear. The result shares nothing with them.
+// mergeTotals combines lists by operator, in the order in which the operators first appear. The result shares nothing with the
+// input lists.
 func mergeTotals(count func(a, b uint64) uint64, lists ...[]*holdfastv1.OperatorTotals) (out []*holdfastv1.OperatorTotals) {
 	places := map[string]int{}
 	for _, t := range slices.Concat(lists...) {
@@ -97,7 +98,7 @@ func (m *Machine) countRejected(j jobState, uid string, rows uint64) {
 	j.Rejected = addTotals(j.Rejected, []*holdfastv1.OperatorTotals{t})
 }
 
-// withRejected adds the rejected rows of a job to its totals, in which the clients have counted them as written.
+// withRejected adds a job's rejected rows to its totals. The clients have counted those rows as written.
 func withRejected(j jobState, totals []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	for _, r := range j.Rejected {
 		totals = addTotals(totals, []*holdfastv1.OperatorTotals{r})
@@ -107,7 +108,8 @@ func withRejected(j jobState, totals []*holdfastv1.OperatorTotals) []*holdfastv1
 	return totals
 }
 
-// ofJob sorts totals in the order of the job's operators. Removed operators come last, and only if they dropped records.
+// ofJob sorts totals in the order of the job's operators. Removed operators come last, and are included only if they dropped
+// records.
 func ofJob(j jobState, totals []*holdfastv1.OperatorTotals) (out []*holdfastv1.OperatorTotals) {
 	for _, o := range j.Spec.Operators {
 		if i := slices.IndexFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.OperatorUid == o.Uid }); i >= 0 {
@@ -117,8 +119,8 @@ func ofJob(j jobState, totals []*holdfastv1.OperatorTotals) (out []*holdfastv1.O
 	return append(out, slices.DeleteFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.Late+t.Skipped+t.DeadLettered == 0 })...)
 }
 
-// CurrentTotals returns the totals of a job as far as they are known. The function reported returns what the running attempt of a
-// subtask has counted; it may be nil.
+// CurrentTotals returns the totals of a job as far as they are known. `reported` returns the counts of a subtask's running attempt.
+// `reported` may be nil.
 func CurrentTotals(j jobState, reported func(subtaskState) []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	acked := map[uint64][]*holdfastv1.OperatorTotals{}
 	for _, a := range completedCheckpoint(j).GetAcks() {
@@ -135,7 +137,7 @@ func CurrentTotals(j jobState, reported func(subtaskState) []*holdfastv1.Operato
 	return ofJob(j, withRejected(j, addTotals(lists...)))
 }
 
-// SumLosses adds up the late, skipped and dead-lettered records of all operators in a job's summary.
+// SumLosses adds up the late, skipped and dead-lettered records of all operators and stores the sums in the job's summary.
 func SumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
 	s.Late, s.Skipped, s.DeadLettered = 0, 0, 0
 	for _, t := range totals {
@@ -151,7 +153,7 @@ func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotal
 	return addTotals(st.Totals, attempt)
 }
 
-// ChainOf returns the uids of the operators that a subtask runs. They must not be changed.
+// ChainOf returns the uids of the operators that a subtask runs. The caller must not change the slice.
 func (view *View) ChainOf(subtask uint64) []string { return view.bySubtask[subtask].Vertex.GetChain() }
 
 // DropReasons describes the non-zero counts of dropped records, as in "3 late, 1 skipped".

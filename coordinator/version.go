@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// FirstVersion is the cluster version of a log in which none was committed yet.
+// FirstVersion is the cluster version of a log in which no version has been committed yet.
 const FirstVersion uint32 = 1
 
 // MinVersion and MaxVersion are the lowest and the highest cluster version that this build supports. The build raises a cluster to
@@ -25,7 +25,7 @@ var ErrClusterVersion = errors.New("the cluster version is not supported")
 // Versions is a range of cluster versions, both ends included.
 type Versions struct{ Min, Max uint32 }
 
-// Supported returns the range of this build.
+// Supported returns the range of cluster versions that this build supports.
 func Supported() Versions { return Versions{MinVersion, MaxVersion} }
 
 // String formats the range for messages.
@@ -36,8 +36,8 @@ func (v Versions) String() string {
 	return fmt.Sprintf("versions %d to %d", v.Min, v.Max)
 }
 
-// Check returns an error unless a node with this range may work at a cluster version. The error matches ErrClusterVersion, names both and says
-// what to do.
+// Check returns an error unless a node with this range supports the given cluster version. The error matches ErrClusterVersion. It
+// names both the range and the version, and says what to do.
 func (v Versions) Check(cluster uint32) error {
 	switch {
 	case cluster > v.Max:
@@ -56,7 +56,7 @@ func (view *View) ClusterVersion() uint32 { return max(view.clusterVersion, Firs
 // Has reports whether the committed cluster version enables a feature (invariant 7).
 func (view *View) Has(f feature.Feature) bool { return f.EnabledAt(view.ClusterVersion()) }
 
-// wording chooses the text of an error that is stored in the state. At cluster version 1, replicas are compared including such
+// `wording` chooses the text of an error that is stored in the state. At cluster version 1, replicas are compared including such
 // texts, so they must stay exactly as that release wrote them. Refusals are not stored and need no such care.
 func (m *Machine) wording(version1, later string) string {
 	if m.Has(feature.UncomparedTexts) {
@@ -102,7 +102,8 @@ func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 	return nil
 }
 
-// ClusterVersionDue returns the command that raises the cluster version once every member has registered that it supports the new one, or nil.
+// ClusterVersionDue returns the command that raises the cluster version once every member has registered support for the new
+// version. Otherwise it returns nil.
 func (view *View) ClusterVersionDue(members []string) *internalv1.Command {
 	to := MaxVersion
 	for _, id := range members {
@@ -118,7 +119,7 @@ func (view *View) ClusterVersionDue(members []string) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: to}}}
 }
 
-// VersionRises reports whether the cluster version is about to be raised, as in a cluster that was just made.
+// VersionRises reports whether the cluster version is about to be raised, as in a newly created cluster.
 func (view *View) VersionRises(members []string) bool {
 	for _, id := range members {
 		if view.NodeRecord(id) == nil {
@@ -128,9 +129,8 @@ func (view *View) VersionRises(members []string) bool {
 	return view.ClusterVersionDue(members) != nil
 }
 
-// applySetClusterVersion raises the cluster version; a lower one changes
-// nothing. A version that this build does not support is an error, and the node
-// must halt: what follows in the log may be unknown to it.
+// applySetClusterVersion raises the cluster version. A lower version changes nothing. A version that this build does not support is
+// an error, and the node must halt, because it may not understand the rest of the log.
 func (m *Machine) applySetClusterVersion(c *internalv1.SetClusterVersion) (*internalv1.CommandResult, error) {
 	if c.Version <= m.ClusterVersion() {
 		return &internalv1.CommandResult{}, nil

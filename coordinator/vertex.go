@@ -13,9 +13,10 @@ import (
 
 // Limits of a job's graph, as in Flink. The machine enforces them, so changing one needs a new cluster version.
 const (
-	// MaxParallelism bounds the subtasks and the key groups of an operator.
+	// MaxParallelism is the maximum number of subtasks, and of key groups, that an operator may have.
 	MaxParallelism = 1 << 15
-	// MaxOperators, MaxStates and MaxTables bound a job's operators, its named states, and states times key groups.
+	// MaxOperators and MaxStates limit the number of a job's operators and named states. MaxTables limits the number of states
+	// multiplied by the number of key groups.
 	MaxOperators = 256
 	MaxStates    = 256
 	MaxTables    = 1 << 20
@@ -61,7 +62,7 @@ func CheckGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
 	return nil
 }
 
-// fits reports whether an operator may follow those before it.
+// `fits` reports whether an operator is valid, given the operators that precede it.
 func fits(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, heads map[string]string, version uint32) bool {
 	if !feature.Exchange.EnabledAt(version) {
 		if o.Source != nil {
@@ -82,14 +83,13 @@ func fits(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, heads ma
 	return true
 }
 
-// isAckOf reports whether an ack is of a subtask of the vertex.
+// isAckOf reports whether an ack comes from one of the vertex's subtasks.
 func isAckOf(v vertexState, a *holdfastv1.SubtaskAck) bool {
 	return int(a.SubtaskIndex) < len(v.Subtasks) && v.Subtasks[a.SubtaskIndex].Id == a.SubtaskId
 }
 
-// setKeyGroups gives each subtask its range of key groups (Flink's
-// KeyGroupRangeAssignment). Where key groups are source partitions there are
-// as many as partitions, so that the subtasks share them evenly.
+// setKeyGroups gives each subtask its range of key groups (Flink's KeyGroupRangeAssignment). If the key groups are source
+// partitions, there is one key group for each partition, so that the subtasks share them evenly.
 func setKeyGroups(v vertexState) {
 	if v.CoPartitioned && v.SplitsRecorded {
 		v.KeyGroups = 1
@@ -162,7 +162,7 @@ func descriptor(j jobState, id *holdfastv1.StateId) *holdfastv1.StateDescriptor 
 	return nil
 }
 
-// splitsOf returns the splits of one subtask. In a job keyed by partition they follow the key groups; otherwise they are
+// splitsOf returns the splits of one subtask. In a job keyed by partition the splits follow the key groups. Otherwise they are
 // distributed round-robin.
 func splitsOf(v vertexState, st subtaskState) []*holdfastv1.Split {
 	if v.Parallelism == 1 {
@@ -187,8 +187,8 @@ func hasSplit(v vertexState, st subtaskState, i int) bool {
 }
 
 // startSplits returns the splits of a subtask, with the offsets at which a new attempt starts and the ids that those offsets refer
-// to. An offset is the position in the restored checkpoint or else the recorded start, unless the user has accepted a gap; then it
-// is the end of the gap.
+// to. An offset is the position in the restored checkpoint or else the recorded start. If the user has accepted a gap, the offset
+// is the end of the gap instead.
 func startSplits(j jobState, v vertexState, st subtaskState) []*holdfastv1.Split {
 	out := make([]*holdfastv1.Split, 0, len(v.Splits))
 	own := map[splitKey]*holdfastv1.Split{}

@@ -12,7 +12,8 @@ import (
 // View gives read-only access to the state of a [Machine]. Readers hold the machine's lock in shared mode, and Apply holds it
 // exclusively.
 //
-// A result belongs to the caller, and no later Apply changes it. The exceptions are the methods in view_records.go.
+// The results of a View's methods belong to the caller, and no later Apply changes them. The exceptions are the methods in
+// view_records.go.
 type View struct {
 	keyed KeyedState
 
@@ -23,8 +24,8 @@ type View struct {
 	nodes          []*internalv1.Node
 	requests       []*internalv1.Request // oldest first
 	endedNames     endedNames            // from cluster version 3 on
-	rules          *holdfastv1.Rules     // from cluster version 7 on; replaced, never changed
-	quotas         []*holdfastv1.Quota   // from cluster version 8 on, by subject; replaced, never changed
+	rules          *holdfastv1.Rules     // since cluster version 7; replaced as a whole, never modified in place
+	quotas         []*holdfastv1.Quota   // since cluster version 8; sorted by subject; replaced as a whole, never modified in place
 
 	// Indexes over the above, rebuilt by Restore.
 	byID      map[string]jobState
@@ -34,7 +35,7 @@ type View struct {
 	byRequest map[string]*internalv1.Request
 }
 
-// SubtaskView is what a host needs to know of a subtask to serve its stream.
+// SubtaskView holds the information about a subtask that a host needs to serve the subtask's stream.
 type SubtaskView struct {
 	ID                    uint64
 	JobID                 string
@@ -46,36 +47,35 @@ type SubtaskView struct {
 	SessionID, InstanceID string
 	// DirectoryID names the job's directory below its checkpoint directory.
 	DirectoryID string
-	// NodeID is the node that has the attempt.
+	// NodeID is the node that hosts the attempt.
 	NodeID             string
 	CheckpointsEnabled bool
 	// AtLeastOnce is set if a checkpoint may include the effects of records that other subtasks' positions do not cover yet.
 	AtLeastOnce bool
-	// Pending is the checkpoint that waits for this subtask's ack, nil if none.
+	// Pending is the checkpoint that waits for this subtask's ack, or nil if there is none.
 	Pending *PendingView
 	// LatestCompleted is the newest completed checkpoint of the job.
 	LatestCompleted uint64
 	// LastAborted is the newest aborted checkpoint of this attempt, with its reason.
 	LastAborted   uint64
 	AbortedReason *holdfastv1.Error
-	// Backend is the name of the state backend. OnHost is set if it keeps the working state on the subtask's host.
+	// Backend is the name of the state backend. OnHost is set if the backend keeps the working state on the subtask's host.
 	Backend string
 	OnHost  bool
 	// Resumable is set if another stream may continue the attempt.
 	Resumable bool
-	// LeavesAtCheckpoint is set if the leader ends the attempt at a checkpoint when its node stops.
+	// LeavesAtCheckpoint is set if the leader ends the attempt at a checkpoint when the attempt's node stops.
 	LeavesAtCheckpoint bool
-	// Moved says that the last attempt ended at a checkpoint, because the subtask moves to another node or process.
+	// Moved is set if the last attempt ended at a checkpoint because the subtask is moving to another node or process.
 	Moved bool
 	// CreatedTopicIDs lists Kafka's ids of the topics that the job created.
 	CreatedTopicIDs [][]byte
-	// OutputPending is the pending checkpoint that waits for the output of this subtask,
-	// 0 for none.
+	// OutputPending is the pending checkpoint that waits for the output of this subtask, or 0 if there is none.
 	OutputPending uint64
 	// RestoredCheckpoint is the checkpoint that the attempt starts from, or 0 for empty state.
 	RestoredCheckpoint uint64
-	// Loading is set while the attempt's state is incomplete; the client does not get its assignment until then. LoadedChunks
-	// counts the chunks loaded so far.
+	// Loading is set while the attempt's state is incomplete. The client does not get its assignment until loading has finished.
+	// LoadedChunks counts the chunks loaded so far.
 	Loading      bool
 	LoadedChunks uint64
 	// Home is the process that holds the state of a subtask without checkpoints. It is zero before the first assignment.
@@ -88,7 +88,8 @@ type PendingView struct {
 	TriggeredMs int64
 	Kind        holdfastv1.CheckpointKind
 	Then        holdfastv1.BarrierThen
-	// InFlight is how many bytes of in-flight records the subtask may store in the checkpoint. 0 means that it must align.
+	// InFlight is how many bytes of in-flight records the subtask may store in the checkpoint. 0 means that the subtask must align
+	// the barriers.
 	InFlight int
 }
 
@@ -101,8 +102,8 @@ func (view *View) SubtaskOfSession(session string) (SubtaskView, bool) {
 	return view.Subtask(id)
 }
 
-// SubtaskOfInstance returns the subtask of a job whose current attempt runs in a slot. It returns a finished subtask only if the slot has no
-// other.
+// SubtaskOfInstance returns the subtask of a job whose current attempt runs in the given slot. It returns a finished subtask only
+// if the slot has no other subtask.
 func (view *View) SubtaskOfInstance(jobID, instance string) (SubtaskView, bool) {
 	j := view.byID[jobID]
 	if j == nil || instance == "" {
@@ -190,7 +191,7 @@ func (view *View) AssignFrame(id uint64) *holdfastv1.Assign {
 	return a
 }
 
-// JobID finds a job by its id or, newest first, by its name.
+// JobID looks up a job by id or by name, and returns its id. If several jobs have the name, the newest one wins.
 func (view *View) JobID(job string) (string, *holdfastv1.Error) {
 	if j := view.byID[job]; j != nil {
 		return j.JobId, nil
@@ -210,8 +211,8 @@ func (view *View) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *h
 	return j.Status, j.Reason, true
 }
 
-// Undiscovered returns the sources of a job whose splits nobody has recorded,
-// and whether their start offsets must be resolved.
+// Undiscovered returns the sources of a job whose splits have not been recorded yet, and whether their start offsets must be
+// resolved.
 func (view *View) Undiscovered(jobID string) (uids []string, resolve bool) {
 	j := view.byID[jobID]
 	if j == nil || !Assignable(j.Status) || j.Candidate { // a candidate inherits the splits of the job that it takes over
@@ -225,7 +226,7 @@ func (view *View) Undiscovered(jobID string) (uids []string, resolve bool) {
 	return uids, CheckpointsEnabled(j)
 }
 
-// StateOf finds a named state: the subtasks that hold it, its number and type.
+// StateOf looks up a named state. The result gives the subtasks that hold the state, and the state's number and type.
 func (view *View) StateOf(sel *holdfastv1.StateSelector) (StateView, *holdfastv1.Error) {
 	id, e := view.JobID(sel.GetJob())
 	if e != nil {

@@ -12,18 +12,18 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// Summaries returns one line for each job, in the order of their creation.
+// Summaries returns one summary for each job, in the order of their creation.
 func (view *View) Summaries() []*holdfastv1.JobSummary {
 	out := make([]*holdfastv1.JobSummary, 0, len(view.jobs))
 	for _, j := range view.jobs {
-		if !j.Candidate && j.ReplacedByJobId == "" { // the others appear in their job's history
+		if !j.Candidate && j.ReplacedByJobId == "" { // the other generations appear in their job's history
 			out = append(out, summary(j))
 		}
 	}
 	return out
 }
 
-// RecordsNamed returns the records of all jobs with a name, in the order of their creation. They must not be changed.
+// RecordsNamed returns the records of all jobs with the given name, in the order of their creation. They must not be changed.
 func (view *View) RecordsNamed(name string) []*internalv1.Job {
 	return slices.DeleteFunc(slices.Clone(view.jobs), func(j jobState) bool { return j.Spec.Name != name })
 }
@@ -150,8 +150,7 @@ func withoutHandles(c *holdfastv1.Checkpoint) *holdfastv1.Checkpoint {
 	return out
 }
 
-// CheckpointSummary returns the numbers over all completed checkpoints of a job,
-// nil if there was none.
+// CheckpointSummary returns statistics over all completed checkpoints of a job, or nil if no checkpoint has completed.
 func (view *View) CheckpointSummary(id string) *holdfastv1.CheckpointSummary {
 	return proto.CloneOf(view.byID[id].GetSummary())
 }
@@ -167,7 +166,7 @@ func (view *View) DescribeCheckpoint(jobID string, id uint64) (*holdfastv1.Descr
 	return &holdfastv1.DescribeCheckpointResponse{Checkpoint: c, Missing: missingAcks(view.byID[jobID], c)}, nil
 }
 
-// counts returns a job's checkpoint counters, including the pending checkpoint.
+// `counts` returns a job's checkpoint counters, including the pending checkpoint.
 func counts(j jobState) *holdfastv1.CheckpointCounts {
 	c := proto.CloneOf(j.Counts)
 	if j.Pending != nil {
@@ -176,7 +175,7 @@ func counts(j jobState) *holdfastv1.CheckpointCounts {
 	return c
 }
 
-// Checkpoint returns one remembered checkpoint of a job, nil if unknown.
+// Checkpoint returns one remembered checkpoint of a job, or nil if the checkpoint is unknown.
 func (view *View) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
 	all, _ := view.Checkpoints(jobID)
 	for _, c := range all {
@@ -187,8 +186,8 @@ func (view *View) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
 	return nil
 }
 
-// StateSizes fills in the bytes and entries of every state of a job's described subtasks, by calling the function size. It covers
-// only the memory backend; state on hosts is not counted.
+// StateSizes calls `size` to fill in the byte and entry counts of every state in a job's subtask descriptions. It covers only the
+// memory backend. State on hosts is not counted.
 func (view *View) StateSizes(jobID string, d *holdfastv1.JobDescription, size func(subtask uint64, state uint32) (bytes, entries int64)) {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) {
@@ -238,8 +237,8 @@ func (view *View) describeGenerations(j jobState) (out []*holdfastv1.Generation)
 	return out
 }
 
-// whyWaits returns what keeps a candidate from taking over, or nil. It does not consider missing processes, which only the leader
-// knows about.
+// whyWaits returns the reason why a candidate cannot take over yet, or nil. It does not consider missing processes, which only the
+// leader knows about.
 func whyWaits(old jobState) *holdfastv1.Error {
 	switch {
 	case old.Stopping && !IsCut(old.Pending):
@@ -264,8 +263,8 @@ func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 	return holdfastv1.GenerationStatus_GENERATION_STATUS_CURRENT
 }
 
-// StandsBy answers the streams of a version that was replaced. It returns the error that makes their process stand by, or the
-// status with which the job has ended under the newer version. For any other job it returns nil and 0.
+// StandsBy returns the answer for the streams of a replaced version. The answer is either the error that makes their process stand
+// by, or the status with which the job has ended under the newer version. For any other job it returns nil and 0.
 func (view *View) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
 	j := view.byID[jobID]
 	if j == nil || !Ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {
@@ -284,8 +283,8 @@ func (view *View) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1
 	return superseded(by, j), 0, nil
 }
 
-// GenerationOf returns a job's generation among the versions of its program. For a candidate it also returns the generation that runs until
-// the take-over, and otherwise 0.
+// GenerationOf returns a job's generation among the versions of its program. For a candidate, `replaces` is the generation that
+// runs until the take-over. Otherwise `replaces` is 0.
 func (view *View) GenerationOf(jobID string) (number, replaces uint32) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -297,7 +296,7 @@ func (view *View) GenerationOf(jobID string) (number, replaces uint32) {
 	return GenerationOf(j), replaces
 }
 
-// SubtaskState is a keyed state of a subtask, with the definition of its operator if that is a window or a join.
+// SubtaskState is a keyed state of a subtask, with the definition of its operator if the operator is a window or a join.
 type SubtaskState struct {
 	ID                uint32
 	OperatorUID, Name string

@@ -28,8 +28,9 @@ type RestorePoint struct {
 	From *internalv1.Restore
 }
 
-// RestorePointOf returns the snapshot that a subtask's current attempt starts from, or false if that attempt has ended and is forgotten. A
-// node that still has the subtask's state keeps that instead. The handles are shared with the machine and must not be changed.
+// RestorePointOf returns the snapshot that a subtask's current attempt starts from, or false if that attempt has ended and is
+// forgotten. A node that still has the subtask's state keeps that state instead. The handles are shared with the machine and must
+// not be changed.
 func (view *View) RestorePointOf(subtask uint64) (RestorePoint, bool) {
 	ref, ok := view.bySubtask[subtask]
 	if !ok || ref.Subtask.Attempt == 0 {
@@ -70,8 +71,8 @@ func (view *View) OperatorStatesOf(subtask uint64) []DeclaredOperatorState {
 	return operatorStates(ref.Job, ref.Vertex)
 }
 
-// BaseOf returns the checkpoint whose files the next ack of a subtask may share, 0
-// for none. Handles are shared with the machine and must not be changed.
+// BaseOf returns the checkpoint whose files the next ack of a subtask may share, or 0 if there is none. Handles are shared with the
+// machine and must not be changed.
 func (view *View) BaseOf(subtask uint64) (id uint64, handles []*holdfastv1.StateHandle) {
 	ref, ok := view.bySubtask[subtask]
 	if !ok {
@@ -96,23 +97,22 @@ func (view *View) SpaceOf(subtask uint64) (Space, bool) {
 	return spaceOf(ref.Job, ref.Vertex, ref.Subtask), true
 }
 
-// Deletion lists the files of a job that are to be deleted. The node that deletes them reports that with FilesDeleted.
+// Deletion lists the files of a job that are to be deleted. The node that deletes them reports the deletion with FilesDeleted.
 type Deletion struct {
 	JobID string
 	// Directory is the checkpoint directory of the job's specification; DirectoryID names the job's directory below it.
 	Directory, DirectoryID string
-	// Files are relative to the job's directory. One that ends with a slash is a
-	// directory with everything in it.
+	// Files are relative to the job's directory. A name that ends with a slash stands for a directory and all its contents.
 	Files []string
 	// All is set if the job's whole directory is to be deleted.
 	All bool
-	// Restored is the directory of a snapshot that the job claimed, "" for none.
+	// Restored is the directory of a snapshot that the job claimed, or "" if there is none.
 	Restored string
 	// RestoredSHA256 is the hash of the manifest that the snapshot had when the job claimed it.
 	RestoredSHA256 []byte
 }
 
-// Deletions lists what is to be deleted, by job.
+// Deletions lists the files that should be deleted, grouped by job.
 func (view *View) Deletions() []Deletion {
 	var out []Deletion
 	for _, j := range view.jobs {
@@ -141,7 +141,8 @@ func (view *View) NewestFiles(jobID string) []string {
 	return nil
 }
 
-// WrittenFiles returns the files that hosts wrote for a checkpoint itself, without those that it shares with earlier ones.
+// WrittenFiles returns the files that hosts wrote specifically for checkpoint c, excluding files that c shares with earlier
+// checkpoints.
 func WrittenFiles(c *holdfastv1.Checkpoint) (files []string) {
 	for _, a := range c.GetAcks() {
 		own, early := FilePrefix(a.FencingToken, c.Id, a.SubtaskId), SharedDir+FilePrefix(a.FencingToken, 0, a.SubtaskId)
@@ -189,8 +190,8 @@ func (view *View) Exports() []Export {
 	return out
 }
 
-// SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if it failed. The result known is false until the
-// log has an outcome, and again once the outcome is forgotten. The result earlier lists previous savepoints of the same checkpoint.
+// SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if it failed. `known` is false until the log has
+// an outcome, and again once the outcome is forgotten. `earlier` lists previous savepoints of the same checkpoint.
 func (view *View) SavepointOutcome(jobID string, checkpoint uint64) (path string, earlier []string, known bool) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -200,21 +201,20 @@ func (view *View) SavepointOutcome(jobID string, checkpoint uint64) (path string
 	return c.GetSavepointPath(), slices.Clone(c.GetEarlierSavepointPaths()), c.GetSavepointPath() != "" || c.GetExportError() != nil
 }
 
-// Snapshot is a completed checkpoint with all that its metadata needs.
+// Snapshot is a completed checkpoint together with everything that is needed to write its metadata.
 type Snapshot struct {
 	JobID, JobName string
 	// DirectoryID names the job's directory below its checkpoint directory.
 	DirectoryID string
 	Spec        *holdfastv1.JobSpec
-	// Checkpoint has the handles. They are shared with the machine and must not be
-	// changed.
+	// Checkpoint includes the state handles. They are shared with the machine and must not be changed.
 	Checkpoint *holdfastv1.Checkpoint
 	Vertices   []SnapshotVertex
 	// Sinks lists the sinks for the manifest, each with its unpublished output up to the checkpoint. Files of units are relative to
 	// the job's directory, except that those of taken-over sinks are URLs. The sinks are shared with the machine and must not be
 	// changed.
 	Sinks []*holdfastv1.SinkSnapshot
-	// Moved is set if a source was moved after the metadata may have been written.
+	// Moved is set if a source was moved by a seek, possibly after the metadata had been written.
 	Moved bool
 	// Totals, ClosedWindows and Readings hold the values at the checkpoint, including those that the job inherited.
 	Totals        []*holdfastv1.OperatorTotals
@@ -224,7 +224,7 @@ type Snapshot struct {
 
 // SnapshotVertex is a chain of operators in a Snapshot.
 type SnapshotVertex struct {
-	// OperatorUID is the first operator of the chain. Chain lists all of its operators, starting with that one.
+	// OperatorUID is the first operator of the chain. Chain lists all of its operators, starting with OperatorUID.
 	OperatorUID            string
 	Chain                  []string
 	Parallelism, KeyGroups uint32

@@ -9,25 +9,26 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// StateSource says where the entries of a keyed state are read. The zero StateSource has no entries.
+// StateSource says where the entries of a keyed state are read from. The zero StateSource has no entries.
 type StateSource struct {
 	StateView
 	// CheckpointID is 0 for working state. TakenMs is when the checkpoint began.
 	CheckpointID uint64
 	TakenMs      int64
-	// Path is set for a snapshot outside the cluster. Only its manifest, which has the hash ManifestSHA256, knows StateView and TakenMs.
+	// Path is set for a snapshot outside the cluster. In that case, StateView and TakenMs are known only from the snapshot's
+	// manifest, whose hash is ManifestSHA256.
 	Path           string
 	ManifestSHA256 []byte
 }
 
-// QueriedState is a keyed state as a query finds it. The fields are shared with the machine and must not be changed.
+// QueriedState describes the keyed state that a query reads. The fields are shared with the machine and must not be changed.
 type QueriedState struct {
 	// Declared is the job's descriptor. It differs from the descriptor of the StateSource while a new version has no checkpoint of
 	// its own.
 	Declared *holdfastv1.StateDescriptor
-	// Operator owns the state.
+	// Operator is the operator that owns the state.
 	Operator *holdfastv1.Operator
-	// KeyType is "" if it is unknown.
+	// KeyType is the type of the state's keys, or "" if the type is unknown.
 	KeyType string
 	Source  StateSource
 }
@@ -127,8 +128,8 @@ func (view *View) committedSource(j jobState, uid, name string) (s StateSource, 
 	return s, nil
 }
 
-// Readable reports whether the log has the state of a subtask at a completed checkpoint, or the handles of that state. For checkpoint 0 it
-// reports whether the subtask's job is alive.
+// Readable reports whether the log contains the state of a subtask at a completed checkpoint, or the handles of that state. For
+// checkpoint 0 it reports whether the subtask's job is alive.
 func (view *View) Readable(subtask, checkpoint uint64) bool {
 	return view.readable(view.bySubtask[subtask].Job, checkpoint)
 }

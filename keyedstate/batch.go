@@ -11,26 +11,25 @@ type Batch struct {
 	hashes []uint64 // the hash of every key, over all sections
 	states []int    // for each section, the index in SpaceConfig.States
 	groups []int    // for each section, the named key group relative to Start, or -1
-	bound  []int64  // by state: an upper bound on the bytes that the batch adds
-	grown  []int64  // by state: bytes of the operands that a value can grow by
-	// stored is set if the values are in stored form, as in a load.
+	bound  []int64  // for each state, an upper bound on the bytes that the batch adds
+	grown  []int64  // for each state, the total size of the operands that can grow a value
+	// `stored` is set if the values are in stored form, as in a load.
 	stored bool
 }
 
-// keepHashes bounds the memory kept between batches, in keys.
+// keepHashes is the most key hashes whose memory is kept between batches.
 const keepHashes = 1 << 16
 
 // keyOverhead is what Bound counts for each entry in addition to its key and value.
 const keyOverhead = 12
 
-// Check checks sections against a normalized configuration, hashes every key once and adds up how much the batch may add to each
-// state. Errors: ErrUnknownState, ErrMalformed, ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge.
+// Check validates `sections` against a normalized configuration. It also hashes every key once, and adds up how much the batch may
+// grow each state. Errors: ErrUnknownState, ErrMalformed, ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge.
 func (b *Batch) Check(cfg *SpaceConfig, sections []Section) error {
 	return b.checkAll(cfg, sections, false)
 }
 
-// CheckStored is Check for sections of stored values, as Get and Scan return them:
-// every op is a PUT.
+// CheckStored is like Check, for sections that hold stored values in the form that Get and Scan return. Every op is a PUT.
 func (b *Batch) CheckStored(cfg *SpaceConfig, sections []Section) error {
 	return b.checkAll(cfg, sections, true)
 }
@@ -64,17 +63,18 @@ func zeroed(s []int64, n int) []int64 {
 // until the next Check.
 func (b *Batch) Hashes() []uint64 { return b.hashes }
 
-// StateOf returns the index in cfg.States of the state of a section.
+// StateOf returns the index in cfg.States of the given section's state.
 func (b *Batch) StateOf(section int) int { return b.states[section] }
 
-// GroupOf returns the key group that a section names, relative to cfg.Start, or
-// -1 where the hash of each key decides (SpaceConfig.GroupOf).
+// GroupOf returns the key group that the given section names, relative to cfg.Start. It returns -1 if each key's hash determines
+// its group (SpaceConfig.GroupOf).
 func (b *Batch) GroupOf(section int) int { return b.groups[section] }
 
-// Bound returns an upper bound on the bytes that the batch can add to the state at an index, or 0 if it does not touch that state.
+// Bound returns an upper bound on the number of bytes that the batch can add to the state with the given index. It returns 0 if the
+// batch does not touch that state.
 func (b *Batch) Bound(state int) int64 { return b.bound[state] }
 
-// Grown returns the most bytes that the batch can add to a single value of the state at an index.
+// Grown returns the most bytes that the batch can add to a single value of the state with the given index.
 func (b *Batch) Grown(state int) int64 { return b.grown[state] }
 
 // check validates a section against the configuration, looks up its state, appends the hashes of its keys, and adds up how much it
@@ -134,7 +134,7 @@ func (b *Batch) checkOps(cfg *SpaceConfig, si, n int, sec *Section) error {
 	return nil
 }
 
-// checkOp validates one op and returns the bytes that it can add to its state in addition to the key.
+// checkOp validates one op. It returns the most bytes that the op can add to the state, not counting the key.
 func (b *Batch) checkOp(st *StateConfig, op Op, value []byte) (size int, err error) {
 	if b.stored {
 		if op != OpPut {

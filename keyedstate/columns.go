@@ -2,10 +2,8 @@ package keyedstate
 
 import "slices"
 
-// Section is a batch of operations on one state, in columns. Operation i is
-// Ops[i] on the next KeyLengths[i] bytes of Keys with the next
-// ValueLengths[i] bytes of Values (0 for DELETE). The order counts: a key may
-// appear more than once.
+// Section is a batch of operations on one state, in columns. Operation i is Ops[i] on the next KeyLengths[i] bytes of Keys with the
+// next ValueLengths[i] bytes of Values (0 for DELETE). The order matters, because a key may appear more than once.
 type Section struct {
 	StateID      uint32
 	KeyGroup     int64 // ByHash, or the key group of a co-partitioned space
@@ -35,7 +33,7 @@ func (v *Values) Reset() {
 	v.Found, v.ValueLengths, v.Values = v.Found[:0], v.ValueLengths[:0], v.Values[:0]
 }
 
-// Page is a part of a Scan, in columns, ordered by (key group, key bytes).
+// Page holds one page of a Scan's results in columns, ordered by (key group, key bytes).
 type Page struct {
 	KeyGroups    []uint32
 	KeyLengths   []uint32 // bytes
@@ -44,7 +42,7 @@ type Page struct {
 	Values       []byte
 }
 
-// Cursor is a place in the order of a Scan: the zero Cursor is the start.
+// Cursor is a position in a Scan. The zero Cursor is the start.
 type Cursor struct {
 	KeyGroup uint32
 	// If AfterKey is set, the cursor is right after Key in KeyGroup. Otherwise it is at the first key of KeyGroup, and Key is
@@ -53,8 +51,8 @@ type Cursor struct {
 	Key      []byte
 }
 
-// Add appends a row unless it would exceed MaxBytes, and reports whether there was room. The parameter from is the length of
-// v.Values when the call of Get began.
+// Add appends a row unless it would exceed MaxBytes, and reports whether there was room. `from` is the length of v.Values when the
+// call of Get began.
 func (v *Values) Add(value []byte, found bool, from int) bool {
 	if v.MaxBytes > 0 && len(v.Values) > from && len(v.Values)+len(value) > v.MaxBytes {
 		return false

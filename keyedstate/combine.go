@@ -13,7 +13,7 @@ import (
 // A stored value has the form that Get returns. With a TTL, a timestamp precedes the value, or each element of a list or entry of a
 // map (docs/protocol.md, 5.10). An empty list or map is not stored; its key is absent.
 
-// rules returns the part of the configuration that package statevalue needs.
+// `rules` returns the part of the configuration that package statevalue needs.
 func (c *StateConfig) rules() statevalue.State {
 	return statevalue.State{Kind: c.Kind, Type: c.Type, TTLMs: c.TTLMs}
 }
@@ -38,8 +38,7 @@ func (c *StateConfig) checkOperand(op Op, operand []byte) (size int, err error) 
 	return 0, wrapf(ErrMalformed, "state %d: %v", c.ID, err)
 }
 
-// CheckStored checks a stored value, as it comes from a snapshot. Errors:
-// ErrMalformed.
+// CheckStored validates a stored value that comes from a snapshot. Errors: ErrMalformed.
 func (c *StateConfig) CheckStored(stored []byte) error {
 	if err := c.rules().CheckStored(stored); err != nil {
 		return wrapf(ErrMalformed, "state %d: %v", c.ID, err)
@@ -56,7 +55,7 @@ func (c *StateConfig) Combine(dst []byte, op Op, old []byte, found bool, operand
 	return value, kept, nil
 }
 
-// Fold merges two successive ops on the same key into one with the same effect, if there is one. See [statevalue.State.Fold].
+// Fold merges two successive ops on the same key into one with the same effect, if such an op exists. See [statevalue.State.Fold].
 func (c *StateConfig) Fold(dst []byte, op1 Op, first []byte, op2 Op, second []byte) (op Op, operand []byte, ok bool) {
 	return c.rules().Fold(dst, op1, first, op2, second)
 }
@@ -71,7 +70,7 @@ func (c *StateConfig) AnyExpired(stored []byte, nowMs int64) bool {
 	return c.rules().AnyExpired(stored, nowMs)
 }
 
-// Visible is like Live for a reader. With ReturnExpired the reader also sees expired data until it is cleaned up.
+// Visible is like Live, but returns what a reader sees. With ReturnExpired, that includes expired data until it is cleaned up.
 func (c *StateConfig) Visible(dst, stored []byte, nowMs int64) (value []byte, found bool) {
 	if c.ReturnExpired {
 		return stored, true
@@ -82,11 +81,11 @@ func (c *StateConfig) Visible(dst, stored []byte, nowMs int64) (value []byte, fo
 // Plain reports whether a state holds single values without a TTL, so that its ops need not decode lists, maps or timestamps.
 func (c *StateConfig) Plain() bool { return c.Kind == KindValue && c.TTLMs == 0 }
 
-// Grows reports whether the length of a value after an op depends on its length before.
+// Grows reports whether the length of a value after op depends on the value's previous length.
 func Grows(op Op) bool { return op == OpAppend || op == OpMapPut }
 
 // Merge is like StateConfig.Combine for a plain value without a TTL. It appends the key's new value to dst, and reports whether the
-// key still has a value. The parameter old is the previous value, if one was found.
+// key still has a value. The parameter `old` is the previous value, if one was found.
 func Merge(typ Type, op Op, dst, old []byte, found bool, operand []byte) (value []byte, exists bool) {
 	switch {
 	case op == OpDelete:

@@ -39,8 +39,7 @@ type SpaceConfig struct {
 	// If CoPartitioned is set, the caller names the key group (the Kafka partition) in every Section, Get and Scan. Otherwise the
 	// caller passes ByHash, and KeyGroup decides.
 	CoPartitioned bool
-	// MaxKeyBytes and MaxValueBytes bound one key and one value; 0 is the
-	// default.
+	// MaxKeyBytes and MaxValueBytes limit the size of one key and one value. 0 selects the default.
 	MaxKeyBytes, MaxValueBytes uint32
 	// States lists the states in any order. Their ids must be unique.
 	States []StateConfig
@@ -101,7 +100,7 @@ func (c *SpaceConfig) Check() error {
 	return nil
 }
 
-// StateIndex returns the position of a state in States. Errors: ErrUnknownState.
+// StateIndex returns the position in States of the state with the given id. Errors: ErrUnknownState.
 func (c *SpaceConfig) StateIndex(id uint32) (int, error) {
 	for i := range c.States {
 		if c.States[i].ID == id {

@@ -1,6 +1,5 @@
-// Package keyedstate says what keyed state is: its kinds and types, the operations on it, how
-// long entries live, which key group a key belongs to, and the columns in which changes
-// and values travel.
+// Package keyedstate defines keyed state: its kinds and types, its operations, the lifetime of entries, the assignment of keys to
+// key groups, and the columnar format of changes and values.
 //
 // Every backend follows these rules, so a key has the same value wherever it is kept. The
 // store of the memory backend is in raftstore/keyed, the interface for backends in

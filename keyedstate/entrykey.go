@@ -21,7 +21,7 @@ const (
 
 	// RowHead is the first row of a divided list or map. It marks that the key is stored by entry.
 	RowHead byte = 0
-	// RowEntry is a row with entries of a map, or elements of a list.
+	// RowEntry marks a row that holds map entries or list elements.
 	RowEntry byte = 1
 
 	// MaxRowSuffix is the most bytes that the key of a row adds to the key of its list or map.
@@ -37,7 +37,7 @@ func RowPrefix(dst, key []byte) []byte {
 	return append(dst, key...)
 }
 
-// SplitRow takes the key of a row apart; ok is false for any other key.
+// SplitRow splits a row key into its parts. ok is false for any other key.
 func SplitRow(row []byte) (key []byte, kind byte, which []byte, ok bool) {
 	if len(row) <= entryKeyAt || binary.LittleEndian.Uint64(row) != entryMagicWord {
 		return nil, 0, nil, false
@@ -55,13 +55,13 @@ func IsRow(key []byte) bool {
 	return ok
 }
 
-// BeforeRows returns a key that comes right before all rows in the order of keys.
+// BeforeRows returns a key that sorts immediately before all row keys.
 func BeforeRows() []byte { return []byte(entryMagic) }
 
 // BehindRows reports whether an ordinary key sorts after all rows.
 func BehindRows(key []byte) bool { return string(key) > entryMagic }
 
-// HasRowPrefix reports whether a key belongs to a row of the list or map with this RowPrefix.
+// HasRowPrefix reports whether `row` is a row key of the list or map whose RowPrefix is `prefix`.
 func HasRowPrefix(row, prefix []byte) bool {
 	return bytes.HasPrefix(row, prefix) && len(row) > len(prefix)
 }

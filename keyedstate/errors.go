@@ -7,9 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Sentinel errors; match them with errors.Is, the text carries the detail.
-// All of them mean "not applied" and depend on contents and input alone, so
-// every replica returns the same one.
+// These are the sentinel errors. Match them with errors.Is; the error text gives the details. All of them mean "not applied". They
+// depend only on the stored state and the input, so every replica returns the same error.
 var (
 	// ErrUnknownState means that the space has no state with that id.
 	ErrUnknownState = errors.New("keyed: unknown state")
@@ -63,7 +62,7 @@ func (e *ValueTooLargeError) Error() string {
 // Unwrap returns ErrValueTooLarge.
 func (e *ValueTooLargeError) Unwrap() error { return ErrValueTooLarge }
 
-// wrapf returns an error that matches sentinel and adds a detail.
+// wrapf returns an error that matches `sentinel` and includes the formatted detail.
 func wrapf(sentinel error, format string, args ...any) error {
 	return fmt.Errorf("%w: %s", sentinel, fmt.Sprintf(format, args...))
 }
@@ -81,7 +80,8 @@ func Refusal(err error) bool {
 // shownKey is how many bytes of a key appear in messages.
 const shownKey = 64
 
-// ShowKey formats an encoded key for messages: text as it is, and other bytes in hex. For a timer it shows the timer's own key.
+// ShowKey formats an encoded key for messages: text is shown unchanged, and other bytes in hex. For a timer it shows the timer's
+// own key.
 func ShowKey(key []byte) string {
 	if t, ok := SplitTimer(key); ok {
 		key = t.Key

@@ -7,7 +7,7 @@ type Index []uint64
 // MinIndex is the least length of an Index.
 const MinIndex = 8
 
-// Seek returns the first slot with a hash, 0 if there is none.
+// Seek returns the first slot with the given hash, or 0 if there is none.
 func (x Index) Seek(hash uint32) uint64 {
 	mask := uint32(len(x) - 1)
 	for i := hash & mask; ; i = (i + 1) & mask {

@@ -16,7 +16,7 @@ func groupOf(hash uint64, numGroups uint32) uint32 {
 	return uint32((hash >> 32) * uint64(numGroups) >> 32)
 }
 
-// HashKey returns the hash that Batch.Hashes has for a key.
+// HashKey returns the hash of `key`, the same one that Batch.Hashes returns.
 func HashKey(key []byte) uint64 { return hashKey(key) }
 
 // GroupOf returns the key group for a hash from Batch or HashKey, relative to Start. The result is out of range for a key of another subtask.
@@ -24,7 +24,7 @@ func (c *SpaceConfig) GroupOf(hash uint64) int {
 	return int(groupOf(hash, c.NumGroups)) - int(c.Start)
 }
 
-// ForeignKey returns the error of a key whose key group the subtask does not have.
+// ForeignKey returns the error for a key whose key group belongs to another subtask.
 func (c *SpaceConfig) ForeignKey(hash uint64) error {
 	_, err := c.OwnGroup(hash)
 	return err
@@ -39,8 +39,7 @@ func (c *SpaceConfig) OwnGroup(hash uint64) (int, error) {
 	return int(g - c.Start), nil
 }
 
-// namedGroup returns the directory index of the key group that a section
-// names, or -1 where the hash of each key decides.
+// namedGroup returns the directory index of the key group that a section names, or -1 if each key's hash determines its group.
 func (c *SpaceConfig) namedGroup(keyGroup int64) (int, error) {
 	switch {
 	case !c.CoPartitioned && keyGroup == ByHash:
@@ -53,9 +52,8 @@ func (c *SpaceConfig) namedGroup(keyGroup int64) (int, error) {
 	return int(keyGroup - int64(c.Start)), nil
 }
 
-// CheckKeys checks a column of keys that is only read, and the key group that
-// goes with it. It returns the key group relative to Start, or -1 where the hash
-// of each key decides. Errors: ErrMalformed, ErrKeyTooLarge.
+// CheckKeys validates the key column and the key group of a read. It returns the key group relative to Start, or -1 if each key's
+// hash determines its group. Errors: ErrMalformed, ErrKeyTooLarge.
 func (c *SpaceConfig) CheckKeys(keyGroup int64, lengths []uint32, keys []byte) (group int, err error) {
 	if group, err = c.namedGroup(keyGroup); err != nil {
 		return 0, err
@@ -63,7 +61,7 @@ func (c *SpaceConfig) CheckKeys(keyGroup int64, lengths []uint32, keys []byte) (
 	return group, c.checkKeys(lengths, keys)
 }
 
-// KeyFits reports whether a key is within the limit. Keys of rows and timers may exceed it by their own overhead.
+// KeyFits reports whether a key is within the size limit. Keys of rows and timers may exceed it by their own overhead.
 func (c *SpaceConfig) KeyFits(key []byte) bool {
 	return len(key) <= int(c.MaxKeyBytes) || c.rowFits(key)
 }

@@ -5,7 +5,7 @@ import "github.com/holdfast-io/holdfast/internal/statevalue"
 // Kind is a state's kind, as far as it matters to the operations. Reducing and aggregating states are KindValue here.
 type Kind = statevalue.Kind
 
-// The kinds. docs/protocol.md, 5.9, has the encoding of lists and maps.
+// These are the kinds of state. docs/protocol.md, 5.9, describes the encoding of lists and maps.
 const (
 	KindValue = statevalue.Value
 	KindList  = statevalue.List

@@ -31,19 +31,19 @@ type Timer struct {
 	Name []byte
 }
 
-// TimerKey appends the key of a timer. The timer's own key has at most 64 KiB.
+// TimerKey appends the encoded key of t to dst. t.Key must be at most 64 KiB long.
 func TimerKey(dst []byte, t Timer) []byte {
 	dst = TimerFrom(dst, t.TimeMs)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(t.Key)))
 	return append(append(dst, t.Key...), t.Name...)
 }
 
-// TimerFrom appends a key that sorts before all timers of a time, and after those of earlier times.
+// TimerFrom appends to dst a key that sorts before all timers at timeMs, and after all earlier timers.
 func TimerFrom(dst []byte, timeMs int64) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, timerMagic...), uint64(timeMs)^1<<63)
 }
 
-// SplitTimer takes the key of a timer apart, in place; ok is false for any other key.
+// SplitTimer decodes the key of a timer without copying it. ok is false for any other key.
 func SplitTimer(key []byte) (t Timer, ok bool) {
 	if len(key) < timerKeyAt || binary.LittleEndian.Uint64(key) != timerMagicWord {
 		return Timer{}, false
@@ -60,7 +60,8 @@ func TimerTime(key string) int64 {
 	return int64(binary.BigEndian.Uint64([]byte(key[len(timerMagic):TimerTimeEnd])) ^ 1<<63)
 }
 
-// CheckTimers checks the operations on a state of timers: each sets a timer, without a value, or deletes one. Errors: ErrMalformed.
+// CheckTimers validates the operations on a timer state. Each operation must either set a timer, without a value, or delete one.
+// Errors: ErrMalformed.
 func CheckTimers(ops []byte, keyLengths []uint32, keys []byte, values int) error {
 	if values > 0 {
 		return wrapf(ErrMalformed, "timers must have no values, got %d bytes", values)

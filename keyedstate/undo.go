@@ -5,7 +5,7 @@ package keyedstate
 type Undo struct {
 	records []undoRecord
 	old     []byte // the previous values, concatenated
-	// newest maps a key, by state and hash, to its newest record. It is kept only for lists and maps, so that many ops on a large
+	// `newest` maps a key, by state and hash, to its newest record. It is kept only for lists and maps, so that many ops on a large
 	// one copy it only once.
 	newest map[undoKey]int
 }
@@ -15,7 +15,7 @@ type undoKey struct {
 	hash  uint64
 }
 
-// undoRecord is a key as it was before one op.
+// undoRecord holds a key and the value that it had before one op.
 type undoRecord struct {
 	state, group int
 	hash         uint64
@@ -37,8 +37,8 @@ func (u *Undo) Reset() {
 	u.records, u.old = u.records[:0], u.old[:0]
 }
 
-// Has reports whether a key already has a record. If not, the caller must record it next. The parameters state and group are passed
-// on to Rollback.
+// Has reports whether a key already has a record. If not, the caller must record it next. The parameters `state` and `group` are
+// passed on to Rollback.
 func (u *Undo) Has(state, group int, hash uint64, key []byte) bool {
 	k := undoKey{state, hash}
 	if i, ok := u.newest[k]; ok && u.records[i].group == group && string(u.records[i].key) == string(key) {
@@ -51,16 +51,15 @@ func (u *Undo) Has(state, group int, hash uint64, key []byte) bool {
 	return false
 }
 
-// Record keeps a key as it is before an op on it. The key is borrowed until Reset,
-// the value is copied.
+// Record saves the value that a key has before an op changes it. `key` is borrowed until Reset, and `value` is copied.
 func (u *Undo) Record(state, group int, hash uint64, key, value []byte, existed bool) {
 	from := len(u.old)
 	u.old = append(u.old, value...)
 	u.records = append(u.records, undoRecord{state, group, hash, key, from, len(u.old), existed})
 }
 
-// Rollback calls put or remove for every record, the newest first, and forgets them.
-// hash is the low half of the key's hash.
+// Rollback calls `put` or `remove` for every record, newest first, and then forgets the records. `hash` is the low half of the
+// key's hash.
 func (u *Undo) Rollback(put func(state, group int, hash uint32, key, value []byte), remove func(state, group int, hash uint32, key []byte)) {
 	for i := len(u.records) - 1; i >= 0; i-- {
 		r := &u.records[i]

@@ -8,7 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ackClock records, for each peer, when this node sent the newest message that the peer accepted from it as the leader of a term.
+// ackClock records, for each peer, the send time of the newest message that the peer accepted from this node as the leader of a
+// term.
 //
 // Raft's own VerifyLeader counts any answer that arrives after the check starts, even if it was sent earlier. A leader that was
 // paused finds such answers in its socket buffers, and would believe that it still leads. Counting by send time closes that gap.
@@ -39,14 +40,14 @@ func (c *ackClock) record(id raft.ServerID, term uint64, sent time.Time) {
 	c.changed = make(chan struct{})
 }
 
-// forget drops the acks of nodes that are not listed.
+// `forget` drops the acks of nodes that are not in `listed`.
 func (c *ackClock) forget(listed map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.acks, func(id raft.ServerID, _ ack) bool { return !listed[string(id)] })
 }
 
-// last returns when the newest message that the peer accepted was sent.
+// `last` returns the send time of the newest message that the given peer accepted.
 func (c *ackClock) last(id raft.ServerID) (sent time.Time, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,8 +55,8 @@ func (c *ackClock) last(id raft.ServerID) (sent time.Time, ok bool) {
 	return a.sent, ok
 }
 
-// majoritySince reports whether a majority of the voters, counting self, accepted a message of the term that was sent at or after
-// t. The channel changed is closed at the next ack.
+// majoritySince reports whether a majority of the voters, counting `self`, accepted a message of the term that was sent at or after
+// t. The channel `changed` is closed at the next ack.
 func (c *ackClock) majoritySince(servers []raft.Server, self raft.ServerID, term uint64, t time.Time) (ok bool, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

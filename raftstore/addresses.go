@@ -34,10 +34,10 @@ func (a *peerAddr) String() string { return *a.text.Load() }
 // dialing, and the handshake verifies them.
 type addressBook struct {
 	mu sync.Mutex
-	// The field met holds, for each node, the address at which it has answered. The field said holds the address that it
+	// The field `met` holds, for each node, the address at which it has answered. The field `said` holds the address that it
 	// advertises.
 	met, said map[string]string
-	// agents holds the nodes that have answered as agents.
+	// `agents` holds the nodes that have answered as agents.
 	agents map[string]bool
 }
 
@@ -60,7 +60,7 @@ func (b *addressBook) isAgent(id string) bool {
 	return b.agents[id]
 }
 
-// forget drops everything about nodes that are not listed.
+// `forget` drops all data about nodes that are not in `listed`.
 func (b *addressBook) forget(listed map[string]bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -76,13 +76,13 @@ func (b *addressBook) note(m map[string]string, id, address string) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// The bound keeps strangers at the peer port from filling the memory.
+	// The limit prevents unknown clients of the peer port from exhausting memory.
 	if _, known := m[id]; known || len(m) < maxLearnedNames {
 		m[id] = address
 	}
 }
 
-// each calls f with the id of every node in the book.
+// `each` calls f with the id of every node in the book.
 func (b *addressBook) each(f func(id string)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,7 +96,7 @@ func (b *addressBook) each(f func(id string)) {
 	}
 }
 
-// hints returns a node's addresses other than the one in Raft's configuration.
+// `hints` returns a node's addresses other than the one in Raft's configuration.
 func (b *addressBook) hints(id, configured string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,7 +109,7 @@ func (b *addressBook) hints(id, configured string) []string {
 	return out
 }
 
-// order returns the addresses at which to dial a node, starting with the one at which it last answered.
+// `order` returns the addresses at which to dial a node, starting with the one at which it last answered.
 func (b *addressBook) order(id, configured string) []string {
 	hints := b.hints(id, configured)
 	b.mu.Lock()
@@ -120,7 +120,7 @@ func (b *addressBook) order(id, configured string) []string {
 	return append([]string{configured}, hints...)
 }
 
-// silent forgets that a node answered at an address.
+// `silent` forgets that the given node answered at `address`.
 func (b *addressBook) silent(id, address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -150,8 +150,8 @@ func (p *peerPort) dialMember(ctx context.Context, kind connKind, id, configured
 	return nil, answer{}, errors.Join(errs...)
 }
 
-// chooseAddress checks whether this node's address in InitialCluster still leads here. The list dates from the first start, and the
-// node may have moved since.
+// chooseAddress checks whether this node's address in InitialCluster still reaches this node. The list dates from the first start,
+// and the node may have moved since.
 func (n *Node) chooseAddress(ctx context.Context) {
 	bound, ok := n.port.ln.Addr().(*net.TCPAddr)
 	listed := n.cfg.listedAddress()
@@ -173,7 +173,8 @@ func (n *Node) chooseAddress(ctx context.Context) {
 const addressPeriod = time.Second
 
 // followAddresses keeps the members connected after some or all of them have moved. Without a leader, a node greets the addresses
-// that it was started with, which also announces its own address. The leader records the current addresses in Raft's configuration.
+// that it was started with. The greeting also announces the node's own address. The leader records the current addresses in Raft's
+// configuration.
 func (n *Node) followAddresses() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -233,11 +234,11 @@ func (n *Node) recordAddress(ctx context.Context, s raft.Server) {
 	}
 }
 
-// movedFrom reports whether a member has left an address. Behind NAT, this node may be unable to reach itself at the address that
-// others use, so the lack of an answer proves nothing about its own address.
+// movedFrom reports whether a member has moved away from `address`. Behind NAT, this node may be unable to reach itself at the
+// address that others use, so the lack of an answer proves nothing about its own address.
 func (n *Node) movedFrom(ctx context.Context, id, address string) bool {
 	if id == n.ID() && isLoopback(address) {
-		return true // the others could never reach it there
+		return true // other nodes could never reach the member at this address
 	}
 	err := n.lookFor(ctx, id, address)
 	if id == n.ID() {
@@ -246,7 +247,7 @@ func (n *Node) movedFrom(ctx context.Context, id, address string) bool {
 	return err != nil
 }
 
-// lookFor returns an error if a node is not at an address now.
+// lookFor returns an error unless the node with the given id currently answers at `address`.
 func (n *Node) lookFor(ctx context.Context, id, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, helloLimit)
 	defer cancel()
@@ -261,7 +262,7 @@ func isLoopback(address string) bool {
 	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }
 
-// checkListed refuses an initial member whose advertised address differs from its address in the list.
+// checkListed refuses an initial member whose advertised address differs from its address in InitialCluster.
 func (n *Node) checkListed() error {
 	if listed := n.cfg.listedAddress(); listed != "" && listed != n.Address() {
 		return fmt.Errorf("raftstore: invalid configuration: PeerAdvertise %s is not the address of %s in InitialCluster, %s", n.Address(), n.cfg.NodeName, listed)

@@ -18,7 +18,7 @@ const agentList = "agent"
 // to hundreds of agents would be their main cost.
 const agentPatience, agentBeat = 10, 2
 
-// checkRole refuses a data directory that was used in the other role.
+// checkRole refuses to start an agent on a voter's data directory, or a voter on an agent's.
 func checkRole(path string, rec identityRecord, cfg Config) error {
 	switch {
 	case rec.ClusterID == "" || rec.Agent == cfg.Agent:
@@ -59,9 +59,9 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	return conn, err
 }
 
-// AddAgent adds a node that was started as an agent, without a vote. If a member with the same name or address no longer answers,
-// it is removed first, because an agent may start with an empty data directory each time. The parameter names maps the ids of
-// members to their registered names. Leader only.
+// AddAgent adds an agent to the cluster as a non-voter. If a member with the same name or address no longer answers, it is removed
+// first, because an agent may start with an empty data directory each time. The parameter `names` maps the ids of members to their
+// registered names. AddAgent must be called on the leader.
 //
 // # Errors
 //

@@ -2,8 +2,8 @@ package raftstore
 
 import "sync"
 
-// appliedIndex is the position up to which the state machine has really been
-// changed. Raft's own applied index moves when entries are queued for it.
+// appliedIndex is the log index up to which the state machine has actually applied entries. Raft's own applied index advances as
+// soon as entries are queued for the state machine.
 type appliedIndex struct {
 	mu      sync.Mutex
 	index   uint64
@@ -17,7 +17,7 @@ func (a *appliedIndex) get() (index, term uint64) {
 	return a.index, a.term
 }
 
-// wait returns the index and a channel that is closed when it changes.
+// `wait` returns the applied index, and a channel that is closed when the index changes.
 func (a *appliedIndex) wait() (index uint64, changed <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -9,9 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// OpenSnapshot takes a snapshot of what this node has applied and opens it for
-// reading. The bytes are the format of snapshot.go, with all its checksums;
-// [InspectSnapshot] and [Refound] read them. It needs no leader.
+// OpenSnapshot takes a snapshot of what this node has applied and opens it for reading. The bytes are in the format that
+// snapshot.go defines, with all its checksums; [InspectSnapshot] and [Refound] read them. It needs no leader.
 func (n *Node) OpenSnapshot(ctx context.Context) (file io.ReadCloser, size int64, err error) {
 	var taken raft.SnapshotFuture
 	err = n.await(ctx, "snapshot", func() raft.Future {
@@ -31,7 +30,7 @@ func (n *Node) OpenSnapshot(ctx context.Context) (file io.ReadCloser, size int64
 	return nil, 0, fmt.Errorf("raftstore: take snapshot: %w", err)
 }
 
-// newestSnapshot opens the newest snapshot on disk. It is used if nothing has been applied since.
+// newestSnapshot opens the newest snapshot on disk. It is used if nothing has been applied since that snapshot was taken.
 func (n *Node) newestSnapshot() (io.ReadCloser, int64, error) {
 	list, err := n.snaps.List()
 	if err != nil {

@@ -41,7 +41,7 @@ const (
 	boltBucket     = 0x01 // flag of a leaf element
 	boltMaxDepth   = 64
 	boltFirstPage  = 2        // behind the two metas
-	boltWholePage  = 64 << 10 // bytes up to which a page is read at once
+	boltWholePage  = 64 << 10 // the largest page size, in bytes, that is read all at once
 )
 
 var errBoltFile = errors.New("the file is not a complete database")
@@ -72,7 +72,7 @@ func checkBoltFile(path string) error {
 	return err
 }
 
-// meta finds the newer of the intact meta pages, and returns its root.
+// `meta` finds the newer of the intact meta pages, and returns its root.
 func (b *boltFile) meta() (root uint64, err error) {
 	newest, found := uint64(0), false
 	for _, at := range b.metaPlaces() {
@@ -118,7 +118,7 @@ func (b *boltFile) read(at, n int64) ([]byte, error) {
 // keyRange is the range [min, max) in which the keys of a page must lie. A nil bound is unlimited.
 type keyRange struct{ min, max []byte }
 
-// boltPage is the place of a page in the file.
+// boltPage describes the location of a page in the file.
 type boltPage struct {
 	id       uint64
 	at, room int64
@@ -127,7 +127,7 @@ type boltPage struct {
 	whole    []byte // the page's bytes, if it is small
 }
 
-// page reads the header and the elements of a page, and marks the page and its overflow pages as used.
+// `page` reads the header and the elements of a page, and marks the page and its overflow pages as used.
 func (b *boltFile) page(id uint64, depth int) (boltPage, error) {
 	p := boltPage{id: id, at: int64(id) * b.pageSize}
 	if id < boltFirstPage || id >= b.pages || depth > boltMaxDepth {
@@ -163,7 +163,7 @@ func (b *boltFile) page(id uint64, depth int) (boltPage, error) {
 
 func (p *boltPage) bad() error { return fmt.Errorf("%w: page %d is damaged", errBoltFile, p.id) }
 
-// key returns the key of an element, given its size and its offset in the page.
+// `key` returns the key of an element, given its size and its offset in the page.
 func (b *boltFile) key(p *boltPage, place, size int64) ([]byte, error) {
 	if p.whole != nil {
 		return p.whole[place : place+size], nil
@@ -221,8 +221,8 @@ func (b *boltFile) walk(id uint64, depth int, in keyRange) (last []byte, err err
 	return last, nil
 }
 
-// bucket checks the value of a bucket, which holds its root and a sequence. A bucket without a root has its only page inline in the
-// value.
+// `bucket` validates the value of a bucket, which holds the bucket's root page and sequence number. A bucket without a root page
+// stores its only page inline in the value.
 func (b *boltFile) bucket(at, size int64, depth int, bad error) error {
 	const header = 16
 	if size < header {

@@ -21,8 +21,7 @@ const pollHello = 50 * time.Millisecond
 // firstTell is when a node first logs which members it is waiting for, and tellMissing is how often it repeats that message.
 const firstTell, tellMissing = 2 * time.Second, 10 * time.Second
 
-// canonicalList writes a member list so that equal lists are equal strings:
-// sorted by name, "name=address" joined by commas.
+// canonicalList formats a member list so that equal lists are equal strings: sorted by name, "name=address" joined by commas.
 func canonicalList(members []InitialMember) string {
 	parts := make([]string, 0, len(members))
 	for _, m := range members {
@@ -32,8 +31,8 @@ func canonicalList(members []InitialMember) string {
 	return strings.Join(parts, ",")
 }
 
-// clusterIDOf derives the id of a cluster from the node ids of its first
-// members, so that all of them find the same one without a leader.
+// clusterIDOf derives a cluster's id from the node ids of its initial members, so that all of them compute the same id without a
+// leader.
 func clusterIDOf(members []initialRecord) string {
 	ids := make([]string, 0, len(members))
 	for _, m := range members {
@@ -44,19 +43,19 @@ func clusterIDOf(members []initialRecord) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// formation discovers the node ids of the initial members. Every node does this independently. They all get the same result,
+// `formation` discovers the node ids of the initial members. Every node does this independently. They all get the same result,
 // because each id is stored on disk before it is sent to anyone.
 type formation struct {
 	members []InitialMember
 	self    *identity
 	said    time.Time        // when the missing members were last logged
-	why     map[string]error // by name: the error of the last request
+	why     map[string]error // the error of the last request, by member name
 	ask     func(ctx context.Context, address string) (hello, error)
-	waits   func() // called when a member is not there; may be nil
+	waits   func() // called when a member is missing; may be nil
 	logger  *slog.Logger
 }
 
-// run returns the initial members, sorted by id. It waits until all have answered with the same list, or until one of them has
+// `run` returns the initial members, sorted by id. It waits until all have answered with the same list, or until one of them has
 // already formed the cluster with this node in it.
 //
 // Errors: ErrInitialClusterMismatch, ErrNotMember, ErrTimeout.
@@ -80,7 +79,7 @@ func (f *formation) run(ctx context.Context) ([]initialRecord, error) {
 	}
 }
 
-// round asks all members that have not answered yet, at once.
+// `round` concurrently asks all members that have not answered yet.
 func (f *formation) round(ctx context.Context, found map[string]initialRecord) ([]initialRecord, error) {
 	type reply struct {
 		m   InitialMember
@@ -106,7 +105,7 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 			r.err = fmt.Errorf("%w: %s answers there and belongs to cluster %s, whose initial members [%s] differ from this node's "+
 				"initial-cluster: stop that node, or correct the address", ErrWrongCluster, r.h.Name, r.h.ClusterID, recordList(r.h.Initial))
 		}
-		// The error of a cancelled request says less than the previous one.
+		// The error of a cancelled request is less informative than the previous one.
 		if ctx.Err() == nil || f.why[r.m.Name] == nil {
 			f.why[r.m.Name] = r.err
 		}
@@ -129,7 +128,7 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 	return nil, nil
 }
 
-// The method meant reports whether an answer can come from the cluster that this node's list names. An existing cluster is a
+// The method `meant` reports whether an answer can come from the cluster that this node's list names. An existing cluster is a
 // different one if its initial members are not all in the list and do not include this node. Some other node then holds the
 // address, perhaps only briefly, and its answer says nothing about this node.
 func (f *formation) meant(h hello) bool {
@@ -152,7 +151,7 @@ func recordList(records []initialRecord) string {
 	return canonicalList(members)
 }
 
-// check compares one answer with this node's configuration. It returns the initial members if the answering node already has a
+// `check` compares one answer with this node's configuration. It returns the initial members if the answering node already has a
 // cluster that includes this node.
 func (f *formation) check(m InitialMember, h hello) ([]initialRecord, error) {
 	own := f.self.nodeID()
@@ -175,7 +174,7 @@ func (f *formation) check(m InitialMember, h hello) ([]initialRecord, error) {
 	return nil, nil
 }
 
-// settle sorts the members, so that all nodes write the same bytes.
+// `settle` sorts the members, so that all nodes write the same bytes.
 func (f *formation) settle(found map[string]initialRecord) []initialRecord {
 	var members []initialRecord
 	for _, m := range f.members {
@@ -200,7 +199,8 @@ func (f *formation) missing(found map[string]initialRecord) string {
 	return strings.Join(names, ", ")
 }
 
-// ensureCluster makes sure that a node which does not join has a cluster id and its initial members on disk.
+// ensureCluster makes sure that the cluster id and the initial members are stored on disk, unless the node joins an existing
+// cluster.
 func (n *Node) ensureCluster(ctx context.Context) error {
 	if n.self.clusterID() != "" {
 		return n.checkForeign(ctx)
@@ -223,14 +223,14 @@ func (n *Node) ensureCluster(ctx context.Context) error {
 			return err
 		}
 	}
-	// Store the members before touching the log. After a crash in between, the node bootstraps again with exactly these members.
+	// Store the members before touching the log. After a crash between the two steps, the node bootstraps again with exactly these
+	// members.
 	return n.self.update(func(r *identityRecord) {
 		r.ClusterID, r.Initial = clusterIDOf(members), members
 	})
 }
 
-// ensureBootstrap writes the first configuration into an empty log. All first
-// members write the same bytes at index 1 in term 1.
+// ensureBootstrap writes the first configuration into an empty log. All initial members write the same bytes at index 1 in term 1.
 func (n *Node) ensureBootstrap(rc *raft.Config, snaps raft.SnapshotStore) error {
 	initial := n.self.record().Initial
 	if len(initial) == 0 {
@@ -254,7 +254,6 @@ func (n *Node) ensureBootstrap(rc *raft.Config, snaps raft.SnapshotStore) error 
 	if list, err := snaps.List(); err != nil || len(list) > 0 {
 		return err
 	}
-	// The library stores the term first and the entry second: a crash came
-	// between the two.
+	// The Raft library stores the term first and the entry second. A crash occurred between those two writes.
 	return n.store.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configuration)})
 }

@@ -19,20 +19,18 @@ import (
 type InitialMember struct {
 	// Name is the NodeName of the member, unique in the list.
 	Name string
-	// Address is its advertised peer address, host:port.
+	// Address is the member's advertised peer address, as host:port.
 	Address string
 }
 
 // Config is the configuration of a [Node]. Start from [DefaultConfig]; a zero
 // duration or count is replaced by its default.
 type Config struct {
-	// DataDir holds identity, log and snapshots. It is made if it is missing.
+	// DataDir is the directory that holds the node's identity, log and snapshots. It is created if it is missing.
 	DataDir string
-	// NodeName is a label for people. With InitialCluster it must be a name of
-	// the list.
+	// NodeName is a human-readable label. If InitialCluster is set, NodeName must be one of the names in it.
 	NodeName string
-	// PeerListen is the host:port for connections of other nodes. Port 0 takes
-	// a free one.
+	// PeerListen is the host:port on which the node accepts connections from other nodes. Port 0 selects a free port.
 	PeerListen string
 	// PeerAdvertise is the host:port at which other nodes reach this node. It defaults to this node's address in InitialCluster, or
 	// else to the host of PeerListen with the bound port, unless that host means all interfaces.
@@ -43,8 +41,7 @@ type Config struct {
 	// InitialCluster lists all initial members, including this node. It must be the same on every node, in any order. If it is
 	// empty, a new data directory becomes a single-node cluster. It is ignored once the node belongs to a cluster.
 	InitialCluster []InitialMember
-	// OnWait, if set, is called when the node finds that other first members are not there
-	// yet, and waits for them.
+	// OnWait, if set, is called when the node has to wait for other initial members that are not running yet.
 	OnWait func()
 	// Join makes a new data directory wait to be added by [Node.AddMember] on the leader of an existing cluster. It cannot be
 	// combined with InitialCluster.
@@ -64,13 +61,12 @@ type Config struct {
 	// CommitTimeout is how soon followers learn of a commit when nothing new is
 	// proposed.
 	CommitTimeout time.Duration
-	// LogStoreDeadline bounds one operation on the log store. A slower one
-	// calls Exit: a leader whose disk hangs must not keep leading.
+	// LogStoreDeadline limits the duration of one log store operation. If an operation takes longer, the node calls Exit, because a
+	// leader whose disk hangs must not keep leading.
 	LogStoreDeadline time.Duration
 	// PeerTimeout bounds dialing, the handshake and one message to a peer.
 	PeerTimeout time.Duration
-	// DrainTimeout bounds each step of [Node.Close]; a step that hangs calls
-	// Exit.
+	// DrainTimeout limits the duration of each step of [Node.Close]. If a step hangs, the node calls Exit.
 	DrainTimeout time.Duration
 
 	// SnapshotThreshold is the number of entries after which a snapshot is
@@ -82,8 +78,7 @@ type Config struct {
 	// snapshot.
 	TrailingLogs uint64
 
-	// MaxPending bounds the undecided proposals of this node by number, and
-	// MaxPendingBytes by the sum of their payloads.
+	// MaxPending limits the number of this node's undecided proposals. MaxPendingBytes limits the total size of their payloads.
 	MaxPending      int
 	MaxPendingBytes int64
 
@@ -91,8 +86,8 @@ type Config struct {
 	// the cluster's version from rising.
 	Versions coordinator.Versions
 
-	// NoFsync skips fsync of the log. A crash of the machine then loses
-	// acknowledged entries: for tests and benchmarks only.
+	// NoFsync skips fsync of the log. A crash of the machine then loses acknowledged entries, so use it for tests and benchmarks
+	// only.
 	NoFsync bool
 	// StoreHook, for tests, is called at the start of each log store operation with its name, under the watchdog. A hook that
 	// blocks simulates a hung disk.
@@ -100,7 +95,7 @@ type Config struct {
 
 	// Metrics is the node's own metrics registry. By default, metrics are counted but not registered anywhere.
 	Metrics prometheus.Registerer
-	// Logger receives everything this node logs. Default: discard.
+	// Logger receives everything this node logs. By default, log output is discarded.
 	Logger *slog.Logger
 	// Exit is called, at most once, when the node must stop: for a hung disk, a failed checksum, or a broken invariant of the state
 	// machine. By default it logs the reason and ends the process with status 70. If it returns, the node stays up but applies no
@@ -111,9 +106,8 @@ type Config struct {
 // exitStatus is EX_SOFTWARE of sysexits.h.
 const exitStatus = 70
 
-// DefaultConfig returns the defaults of every field that has one. They are
-// chosen for a killed leader to be replaced within half a second at the median
-// and two seconds at worst; DESIGN.md has the measurements.
+// DefaultConfig returns the defaults of every field that has one. They are chosen so that a killed leader is replaced within half a
+// second at the median and two seconds at worst; DESIGN.md has the measurements.
 func DefaultConfig() Config {
 	return Config{
 		PeerListen:        "127.0.0.1:0",
@@ -173,7 +167,7 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-// validate reports everything that is wrong, not only the first thing.
+// `validate` reports all problems with the configuration, not only the first.
 func (c Config) validate() error {
 	var errs []error
 	if c.DataDir == "" {
@@ -201,8 +195,7 @@ func (c Config) validate() error {
 	return fmt.Errorf("raftstore: invalid configuration: %w", errors.Join(errs...))
 }
 
-// maxInitialMembers keeps a hello message small. Raft groups of more voters
-// than this only get slower.
+// maxInitialMembers keeps a hello message small. More voters than this would only slow a Raft group down.
 const maxInitialMembers = 15
 
 // listedAddress returns the address of this node in InitialCluster.
@@ -236,7 +229,7 @@ func (c Config) validateInitialCluster() []error {
 	return errs
 }
 
-// raftConfig translates into the configuration of the Raft library.
+// raftConfig converts the Config to the Raft library's configuration.
 func (c Config) raftConfig(id string) *raft.Config {
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(id)

@@ -20,7 +20,7 @@ func newConnQueue(addr net.Addr, port <-chan struct{}) *connQueue {
 	return &connQueue{addr: addr, conns: make(chan net.Conn, 64), port: port, closed: make(chan struct{})}
 }
 
-// put hands a connection to the reader, or closes the connection if nobody takes it.
+// `put` hands a connection to the reader, or closes the connection if nobody takes it.
 func (q *connQueue) put(c net.Conn) {
 	select {
 	case <-q.closed:
@@ -56,7 +56,7 @@ func (q *connQueue) Close() error {
 // Addr implements net.Listener with the advertised address.
 func (q *connQueue) Addr() net.Addr { return q.addr }
 
-// drain closes the connections that were never accepted.
+// `drain` closes the connections that were never accepted.
 func (q *connQueue) drain() {
 	for {
 		select {

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Names in a data directory.
+// These are the names of the files in a data directory.
 const (
 	lockFile     = "LOCK"
 	formatFile   = "FORMAT"
@@ -28,7 +28,7 @@ const (
 // lostFound is the directory that a new ext2, ext3 or ext4 file system has in its root.
 const lostFound = "lost+found"
 
-// dataDirFormat is the layout this build writes, and the newest it reads.
+// dataDirFormat is the layout version that this build writes, and the newest that it can read.
 const dataDirFormat = 1
 
 // initialRecord is one member of the first configuration, once node ids are
@@ -41,22 +41,21 @@ type initialRecord struct {
 
 // identityRecord is the content of node.json.
 type identityRecord struct {
-	// NodeID is random, made with the directory and never changed.
+	// NodeID is a random id that is generated when the directory is created. It never changes.
 	NodeID string `json:"node_id"`
 	// ClusterID is empty until the node belongs to a cluster.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Initial lists the members that the log is bootstrapped with. It is empty for a node that was added later.
 	Initial []initialRecord `json:"initial,omitempty"`
-	// StoreMade says that the log store was made. If it is missing later, votes
-	// and acknowledged entries are lost, and the node must not come back under
-	// this id.
+	// StoreMade is set once the log store has been created. If the store is missing later, votes and acknowledged entries are lost,
+	// and the node must not come back under this id.
 	StoreMade bool `json:"store_made,omitempty"`
-	// ClusterVersion is the highest cluster version that was applied here, if it
-	// is above the first, so that a build that does not support it does not start.
+	// ClusterVersion is the highest cluster version that this node has applied, if that is above the first version. It prevents a
+	// build that does not support the version from starting.
 	ClusterVersion uint32 `json:"cluster_version,omitempty"`
-	// Admitted is set once the log has had a record of this node, which makes it a full member.
+	// Admitted is set once the log has contained a record of this node, which makes the node a full member.
 	Admitted bool `json:"admitted,omitempty"`
-	// Removed says that a leader confirmed that this node is no member any more.
+	// Removed is set once a leader has confirmed that this node is no longer a member.
 	Removed bool `json:"removed,omitempty"`
 	// Agent is set if the node is an agent, which never votes.
 	Agent bool `json:"agent,omitempty"`
@@ -70,8 +69,7 @@ type dataDir struct {
 	lock *os.File
 }
 
-// openDataDir makes the directory if it is missing, locks it and checks its
-// format. Errors: ErrDataDirLocked, ErrDataDirFormat.
+// openDataDir creates the directory if it is missing, locks it and checks its format. Errors: ErrDataDirLocked, ErrDataDirFormat.
 func openDataDir(path string) (*dataDir, error) {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%w: %s is a file, not a directory: give another path", ErrDataDirFormat, path)
@@ -91,8 +89,7 @@ func openDataDir(path string) (*dataDir, error) {
 	return d, nil
 }
 
-// lockDir takes an exclusive lock that the kernel gives up when the process
-// ends, however it ends.
+// lockDir takes an exclusive lock that the kernel releases when the process ends, however it ends.
 func lockDir(path string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -162,7 +159,7 @@ func (d *dataDir) loadIdentity() (identityRecord, error) {
 }
 
 func (d *dataDir) newIdentity() (identityRecord, error) {
-	// A log without its identity must not get a new one: it would vote twice.
+	// A log whose identity is missing must not get a new one, or the node could vote twice.
 	if _, err := os.Stat(d.file(storeFile)); err == nil {
 		return identityRecord{}, damaged(fmt.Errorf("%s exists, but %s is missing", d.file(storeFile), identityFile))
 	}
@@ -196,7 +193,7 @@ func (d *dataDir) writeFile(name string, data []byte) error {
 	return d.replace(tmp, name)
 }
 
-// replace puts a complete file in its place.
+// `replace` renames the finished temporary file `tmp` to `name`.
 func (d *dataDir) replace(tmp, name string) error {
 	if err := os.Rename(tmp, d.file(name)); err != nil {
 		return fmt.Errorf("raftstore: write %s: %w", name, err)
@@ -236,5 +233,5 @@ func writeSynced(path string, data []byte) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// close releases the lock.
+// `close` releases the lock on the directory.
 func (d *dataDir) close() error { return d.lock.Close() }

@@ -2,10 +2,8 @@
 // processes into one Raft group and feeds the committed commands to a
 // [StateMachine].
 //
-// A [Node] owns everything about consensus (the log, elections, snapshots,
-// membership, the peer port, the data directory). What a command means is
-// decided by the state machine alone, which knows no Raft.
+// A [Node] owns everything about consensus (the log, elections, snapshots, membership, the peer port, the data directory). Only the
+// state machine interprets commands, and it knows nothing about Raft.
 //
-// DESIGN.md gives the formats byte by byte, the path of a proposal and the
-// decisions with their price.
+// DESIGN.md describes the formats byte by byte, the path of a proposal, and the design decisions with their costs.
 package raftstore

@@ -44,7 +44,7 @@ func encodeEnvelope(cmdType uint32, payload []byte) ([]byte, error) {
 	return buf, nil
 }
 
-// decodeEnvelope checks an entry and returns its command; the payload shares memory with the argument. The error is ErrBadCommand.
+// decodeEnvelope validates a log entry and returns its command. The payload shares memory with `data`. Errors: ErrBadCommand.
 func decodeEnvelope(data []byte) (cmdType uint32, payload []byte, err error) {
 	if len(data) < envelopeHeader {
 		return 0, nil, fmt.Errorf("%w: %d bytes are too few for the header", ErrBadCommand, len(data))
@@ -62,7 +62,7 @@ func decodeEnvelope(data []byte) (cmdType uint32, payload []byte, err error) {
 	return cmdType, data[envelopeHeader:], nil
 }
 
-// envelopeSum skips the four bytes that hold the sum itself.
+// envelopeSum returns the checksum of an envelope, skipping the four bytes that store the checksum.
 func envelopeSum(data []byte) uint32 {
 	sum := crc32.Update(0, castagnoli, data[:5])
 	return crc32.Update(sum, castagnoli, data[envelopeHeader:])

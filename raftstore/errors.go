@@ -33,28 +33,28 @@ func (c Class) String() string {
 	}
 }
 
-// Errors of a proposal. Match them with errors.Is, and ask [Outcome] for the
-// class: ErrShutdown alone can be of two classes.
+// These are the errors of a proposal. Match them with errors.Is, and call [Outcome] to get the class. Only ErrShutdown can have two
+// different classes.
 var (
-	// ErrNotLeader: this node does not lead (not applied). See [Node.Leader].
+	// ErrNotLeader means that this node is not the leader. The command was not applied. See [Node.Leader].
 	ErrNotLeader = errors.New("raftstore: node is not the leader")
-	// ErrCommandTooLarge: the payload exceeds [MaxRarePayload] (not applied).
+	// ErrCommandTooLarge means that the payload exceeds [MaxRarePayload]. The command was not applied.
 	ErrCommandTooLarge = errors.New("raftstore: command is too large")
-	// ErrInvalidCommand: the command type is zero (not applied).
+	// ErrInvalidCommand means that the command type is zero. The command was not applied.
 	ErrInvalidCommand = errors.New("raftstore: command type must not be zero")
-	// ErrOverloaded: too many proposals are undecided (not applied).
+	// ErrOverloaded means that too many proposals are undecided. The command was not applied.
 	ErrOverloaded = errors.New("raftstore: too many undecided proposals")
-	// ErrShutdown: the node is closing. Not applied when the proposal was still
-	// in the node's own queue, unknown afterwards.
+	// ErrShutdown means that the node is closing. If the proposal was still in the node's own queue, it was not applied. Otherwise
+	// the outcome is unknown.
 	ErrShutdown = errors.New("raftstore: node is shut down")
-	// ErrLeadershipLost: leadership ended before the entry was known to be
-	// committed (unknown).
+	// ErrLeadershipLost means that leadership ended before the entry was known to be committed. The outcome is unknown.
 	ErrLeadershipLost = errors.New("raftstore: leadership lost while committing")
-	// ErrTimeout: the context ended before the outcome was known (unknown).
+	// ErrTimeout means that the context ended first, so the outcome is unknown.
 	ErrTimeout = errors.New("raftstore: timed out waiting for the outcome")
-	// ErrAborted: Raft gave the entry up for another reason (unknown).
+	// ErrAborted means that Raft abandoned the entry for a reason that no other error covers. The outcome is unknown.
 	ErrAborted = errors.New("raftstore: proposal aborted")
-	// ErrHalted: the node stopped applying entries because continuing was not safe (unknown). The reason went to Config.Exit.
+	// ErrHalted means that the node stopped applying entries because continuing was not safe. The outcome is unknown. The reason
+	// was passed to Config.Exit.
 	ErrHalted = errors.New("raftstore: node is halted")
 )
 
@@ -86,11 +86,11 @@ var (
 	ErrRemoved = errors.New("raftstore: node was removed from the cluster")
 	// ErrPeerUnreachable: nothing answers at a peer address, or the program that answers is not a Holdfast node.
 	ErrPeerUnreachable = errors.New("raftstore: no node answers at this peer address")
-	// ErrDirNotEmpty: a snapshot can be restored only into a new directory.
+	// ErrDirNotEmpty: the directory is not empty, but a snapshot can be restored only into a new directory.
 	ErrDirNotEmpty = errors.New("raftstore: data directory is not empty")
 	// ErrRole: a voter cannot become an agent, nor an agent a voter.
 	ErrRole = errors.New("raftstore: an agent is never a voter")
-	// ErrNameTaken: a running member has the name, the address or the id of a new agent.
+	// ErrNameTaken: a running member already uses the name, the address or the id of a new agent.
 	ErrNameTaken = errors.New("raftstore: another member has this place")
 	// ErrUnknownMember: no member has this id.
 	ErrUnknownMember = errors.New("raftstore: no such member")
@@ -104,15 +104,15 @@ var (
 	ErrWrongCertificate = errors.New("raftstore: wrong certificate")
 )
 
-// newMember is the remedy for a data directory that cannot be used any more.
+// newMember is the advice that errors give for a data directory that can no longer be used.
 const newMember = "if other members have the data, remove this one, empty the directory and add it as a new member; otherwise restore a copy of the directory"
 
-// damaged wraps a finding in ErrDataDirCorrupt, and adds the remedy.
+// `damaged` wraps `found` in ErrDataDirCorrupt, and adds advice on how to recover.
 func damaged(found error) error {
 	return fmt.Errorf("%w: %w: %s", ErrDataDirCorrupt, found, newMember)
 }
 
-// classified attaches a class to an error whose sentinel does not determine it.
+// `classified` attaches a class to an error whose sentinel does not determine it.
 type classified struct {
 	class Class
 	err   error
@@ -121,7 +121,7 @@ type classified struct {
 func (c *classified) Error() string { return c.err.Error() }
 func (c *classified) Unwrap() error { return c.err }
 
-// withClass wraps err so that Outcome reports class.
+// withClass wraps err so that Outcome reports the given class.
 func withClass(class Class, err error) error { return &classified{class: class, err: err} }
 
 // Outcome reports what err, as returned by [Future.Wait] or [Node.Barrier],
@@ -143,8 +143,8 @@ func Outcome(err error) Class {
 	return Unknown
 }
 
-// timeoutError says what was awaited when ctx ended. It matches ErrTimeout and
-// the error of the context.
+// timeoutError returns an error that says what was being awaited when ctx ended. The error matches both ErrTimeout and the
+// context's error.
 func timeoutError(ctx context.Context, awaited string) error {
 	return fmt.Errorf("%w: %s: %w", ErrTimeout, awaited, context.Cause(ctx))
 }

@@ -26,16 +26,16 @@ type fsm struct {
 	machine *coordinator.Machine
 	keyed   *keyedState
 	metrics *coordinator.Metrics
-	// commands counts the commands applied since the node started. It is not replicated.
+	// `commands` counts the commands applied since the node started. It is not replicated.
 	commands uint64
-	// restored is the index of the last command in the snapshot that this node last loaded. It is not replicated.
+	// `restored` is the index of the last command in the snapshot that this node last loaded. It is not replicated.
 	lastIndex, restored uint64
-	// version is the machine's cluster version, for readers without the lock.
+	// `version` is the state machine's cluster version, for readers that do not hold the lock.
 	version atomic.Uint32
-	// clock is the node's clock, used only for metrics. It is nil until the node serves.
+	// `clock` is the node's clock, used only for metrics. It is nil until the node serves.
 	clock atomic.Pointer[func() time.Time]
 
-	// sizes, where it is set, counts the bytes of coordinator records by kind.
+	// `sizes`, if not nil, counts the bytes of coordinator records by kind.
 	sizes map[string]uint64
 
 	hub    hub
@@ -90,7 +90,7 @@ func (f *fsm) apply(entries []Entry, cmds []*internalv1.Command) ([]any, []strin
 	return results, f.machine.TakeTouched(), nil
 }
 
-// capture takes an immutable view. The caller holds mu exclusively.
+// `capture` returns an immutable view of the state. The caller must hold mu exclusively.
 func (f *fsm) capture() *fsmView {
 	return &fsmView{index: f.lastIndex, records: f.machine.Records(), keyed: f.keyed.store.Capture()}
 }
@@ -102,7 +102,7 @@ func (f *fsm) Snapshot() (View, error) {
 	return f.capture(), nil
 }
 
-// read runs fn on the state of this node. No entry is applied while fn runs.
+// `read` runs fn on the state of this node. No entry is applied while fn runs.
 func (f *fsm) read(fn func(view *coordinator.View, k *keyed.Store)) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()

@@ -58,7 +58,7 @@ func (l *hashLog) find(index uint64) *markedHash {
 	return nil
 }
 
-// hash returns a hash of every record and of the keyed state, by content and not by layout. From cluster version 2 on it excludes
+// `hash` returns a hash of every record and of the keyed state, by content and not by layout. From cluster version 2 on it excludes
 // the texts of errors, which two builds may word differently. It removes those texts from the view temporarily, so no one else may
 // use the view meanwhile.
 func (v *fsmView) hash() (string, error) {
@@ -88,7 +88,7 @@ func marshalForHash(r *internalv1.Record, withTexts bool) ([]byte, error) {
 	return proto.MarshalOptions{Deterministic: true}.Marshal(r)
 }
 
-// errorsIn adds the errors in a message to the list found. No record has messages in a map.
+// errorsIn appends the errors in m to `found`. It skips map fields, because no record stores messages in a map.
 func errorsIn(m protoreflect.Message, found []*holdfastv1.Error) []*holdfastv1.Error {
 	if e, ok := m.Interface().(*holdfastv1.Error); ok {
 		return append(found, e)
@@ -108,7 +108,7 @@ func errorsIn(m protoreflect.Message, found []*holdfastv1.Error) []*holdfastv1.E
 	return found
 }
 
-// stateHash waits for the hash that was marked at index on this node.
+// stateHash waits for this node's hash of the state at the marked log index.
 func (f *fsm) stateHash(ctx context.Context, index uint64) (string, error) {
 	h := f.hashes.find(index)
 	if h == nil {

@@ -109,7 +109,7 @@ func (k *keyedState) Load(subtask uint64, sections []*holdfastv1.FlushSection) *
 	return FlushRefusal(k.store.Load(subtask, k.columns(sections)))
 }
 
-// columns converts the sections of a flush. The result is valid until the next call.
+// `columns` converts the sections of a flush to keyedstate sections. The result is valid until the next call.
 func (k *keyedState) columns(sections []*holdfastv1.FlushSection) []keyedstate.Section {
 	k.sections = k.sections[:0]
 	for _, s := range sections {
@@ -118,7 +118,7 @@ func (k *keyedState) columns(sections []*holdfastv1.FlushSection) []keyedstate.S
 	return k.sections
 }
 
-// KeyedSection converts a section of a frame for the keyed state. The result shares the frame's memory.
+// KeyedSection converts a section of a flush frame to a keyedstate.Section. The result shares the frame's memory.
 func KeyedSection(s *holdfastv1.FlushSection) keyedstate.Section {
 	out := keyedstate.Section{
 		StateID: s.StateId, KeyGroup: keyedstate.ByHash, Ops: s.Ops,

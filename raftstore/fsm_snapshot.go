@@ -17,7 +17,7 @@ import (
 // maxRecordBytes bounds one coordinator record of a snapshot.
 const maxRecordBytes = 1 << 30
 
-// fsmView is an immutable picture of the state. Its stream is
+// fsmView is an immutable view of the state. Its stream is
 //
 //	uvarint index of the last command
 //	uvarint number of coordinator records, then each as uvarint length + Record
@@ -95,7 +95,7 @@ func (f *fsm) swap(index uint64, m *coordinator.Machine, k *keyedState) {
 	f.hub.publish(touched)
 }
 
-// readRecords reads the coordinator's part and counts its bytes by kind in the map sizes, if that is not nil.
+// readRecords reads the coordinator's part and counts its bytes by kind in the map `sizes`, if that is not nil.
 func readRecords(br *bufio.Reader, sizes map[string]uint64) ([]*internalv1.Record, error) {
 	n, err := binary.ReadUvarint(br)
 	if err != nil {

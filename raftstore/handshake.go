@@ -21,8 +21,8 @@ import (
 //	            body: strings, each a 16-bit length and its bytes
 //	4 bytes     CRC32C of everything before
 //
-// The checksum detects programs that speak another protocol. It does not stop attackers; TLS does that, below the frames
-// (peertls.go).
+// The checksum detects programs that speak another protocol. It does not stop attackers; TLS does that, in the layer below the
+// frames (peertls.go).
 const (
 	frameMagic   = "HFP\n"
 	frameVersion = 1
@@ -65,7 +65,7 @@ const (
 // errVersion means that a frame has a protocol version that this build does not speak.
 var errVersion = fmt.Errorf("%w: another version of the peer protocol", ErrHandshake)
 
-// versionError is errVersion with the version that was received.
+// versionError wraps errVersion and records the version that was received.
 type versionError struct{ got byte }
 
 // Error implements error.
@@ -73,10 +73,10 @@ func (e *versionError) Error() string {
 	return fmt.Sprintf("%s: the other node speaks version %d, this build version %d; %s", errVersion, e.got, frameVersion, runTogether)
 }
 
-// Unwrap gives the sentinel to errors.Is.
+// Unwrap returns errVersion, so that errors.Is matches it.
 func (e *versionError) Unwrap() error { return errVersion }
 
-// runTogether is the remedy for builds that do not understand each other.
+// runTogether is the advice that errors give when two builds are incompatible.
 const runTogether = "run builds of releases that work together, see docs/upgrades.md"
 
 // errNotReady is the refusal of a node that has no cluster yet.
@@ -85,14 +85,14 @@ var errNotReady = errors.New("raftstore: peer has no cluster yet")
 // errRefusedVersion is a peer's refusal because of the cluster version. Its text says which node does not support that version.
 var errRefusedVersion = errors.New("raftstore: peer refuses the connection")
 
-// greeting is what the dialer says first.
+// `greeting` is the first frame that the dialer sends.
 type greeting struct {
 	Kind      connKind
 	ClusterID string // empty if not known yet, which is allowed only with kindHello
 	From      string // node id of the dialer
 	FromName  string
 	To        string // the acceptor's node id; may be empty only with kindHello
-	List      string // kindHello: canonical list of initial members
+	List      string // for kindHello, the canonical list of initial members
 	Versions  spokenVersions
 	Address   string // the dialer's advertised address, or empty
 }
@@ -119,25 +119,25 @@ func readVersions(field string) (v spokenVersions, err error) {
 	return v, nil
 }
 
-// answer is the reply to a greeting.
+// `answer` is the reply to a greeting.
 type answer struct {
 	Code    answerCode
-	Message string // why, if Code is not answerOK
+	Message string // the reason for the refusal, if Code is not answerOK
 	hello
 }
 
-// hello is a node's description of itself, which is part of every answer.
+// `hello` is a node's description of itself, which is part of every answer.
 type hello struct {
 	NodeID    string
 	Name      string
 	ClusterID string // empty: the node has no cluster yet
-	List      string // canonical list of initial members it was started with
+	List      string // the canonical list of initial members that the node was started with
 	Applied   uint64
 	Versions  spokenVersions
-	Initial   []initialRecord // the first members, once they are settled
+	Initial   []initialRecord // the initial members, once they are known
 }
 
-// err translates a refusal.
+// `err` converts a refusal to an error.
 func (a answer) err() error {
 	switch a.Code {
 	case answerOK:
@@ -243,7 +243,7 @@ func writeFrame(w io.Writer, code uint8, fields []string) error {
 	return err
 }
 
-// readFrame reads exactly one frame, so that what follows it stays in r.
+// readFrame reads exactly one frame, so that any later bytes stay in r.
 func readFrame(r io.Reader) (code uint8, fields []string, err error) {
 	head := make([]byte, frameHeader)
 	if _, err := io.ReadFull(r, head); err != nil {

@@ -21,8 +21,8 @@ type hclogger struct {
 
 func newHclog(out *slog.Logger) hclog.Logger { return &hclogger{out: out} }
 
-// slogLevel translates a level. The library's errors are about single failed messages, usually to a peer that is down. They may
-// heal by themselves, so they become warnings.
+// slogLevel converts an hclog level to a slog level. The Raft library logs an error for each failed message, usually to a peer that
+// is down. Such failures may resolve by themselves, so they become warnings.
 func slogLevel(l hclog.Level) slog.Level {
 	switch l {
 	case hclog.Error, hclog.Warn:

@@ -9,14 +9,14 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 )
 
-// identity holds a node's own identity and the names of other nodes. The names are for display and, with TLS, for checking
+// `identity` holds a node's own identity and the names of other nodes. The names are for display and, with TLS, for checking
 // certificates. It is safe for concurrent use.
 type identity struct {
 	dir     *dataDir
 	name    string
 	list    string // canonical list of initial members
 	joining bool
-	// versions are the cluster versions that this node supports.
+	// `versions` holds the cluster versions that this node supports.
 	versions coordinator.Versions
 
 	mu    sync.Mutex
@@ -84,7 +84,8 @@ func (i *identity) record() identityRecord {
 func (i *identity) nodeID() string    { return i.record().NodeID }
 func (i *identity) clusterID() string { return i.record().ClusterID }
 
-// update changes the record on disk first, so that nobody acts on a change that a crash would undo.
+// `update` applies `change` to the identity record. It writes the record to disk first, so that nobody acts on a change that a
+// crash would undo.
 func (i *identity) update(change func(*identityRecord)) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -100,7 +101,7 @@ func (i *identity) update(change func(*identityRecord)) error {
 	return nil
 }
 
-// adopt makes a joining node part of the cluster whose leader has addressed it by its random id. Only a leader that was asked to
+// `adopt` makes a joining node part of the cluster whose leader has addressed it by its random id. Only a leader that was asked to
 // add the node knows that id.
 func (i *identity) adopt(clusterID string) error {
 	if err := i.update(func(r *identityRecord) {
@@ -122,7 +123,7 @@ func (i *identity) learnName(id, name string) {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	// The bound keeps strangers at the peer port from filling the memory.
+	// The limit prevents unknown clients of the peer port from exhausting memory.
 	if _, known := i.names[id]; known || len(i.names) < maxLearnedNames {
 		i.names[id] = name
 	}
@@ -130,7 +131,7 @@ func (i *identity) learnName(id, name string) {
 
 const maxLearnedNames = 4096
 
-// forgetNames drops the names of nodes that are neither listed nor first members.
+// forgetNames drops the names of nodes that are neither in `listed` nor initial members.
 func (i *identity) forgetNames(listed map[string]bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -145,7 +146,7 @@ func (i *identity) allNames() map[string]string {
 	return maps.Clone(i.names)
 }
 
-// hello returns what this node answers to everyone.
+// `hello` returns this node's description of itself, which is part of every answer.
 func (i *identity) hello(applied uint64) hello {
 	rec := i.record()
 	return hello{
@@ -174,7 +175,7 @@ func (i *identity) judgeVersions(theirs spokenVersions) (answerCode, string) {
 	return answerOK, ""
 }
 
-// judge decides from a greeting whether to accept the connection.
+// `judge` decides from a greeting whether to accept the connection.
 func (i *identity) judge(g greeting) (answerCode, string) {
 	rec := i.record()
 	if g.Kind != kindRaft && g.Kind != kindRPC && g.Kind != kindHello {

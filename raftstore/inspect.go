@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// SnapshotInfo is what a snapshot file holds.
+// SnapshotInfo summarizes the contents of a snapshot file.
 type SnapshotInfo struct {
 	// ClusterID is the cluster that the snapshot was taken from. It is empty in a snapshot that [Refound] made.
 	ClusterID string
@@ -15,7 +15,7 @@ type SnapshotInfo struct {
 	Index, Term uint64
 	// Sum is the last checksum, which covers every byte before it.
 	Sum uint32
-	// Bytes of the state by kind: job, node, request, meta, keyed.
+	// Bytes holds the size of the state for each kind: job, node, request, meta and keyed.
 	Bytes map[string]uint64
 	Jobs  []SnapshotJob
 }
@@ -42,7 +42,7 @@ func InspectSnapshot(in io.Reader) (SnapshotInfo, error) {
 	return info, err
 }
 
-// decodeSnapshot builds the state machine of a snapshot.
+// decodeSnapshot reads a snapshot and builds a state machine from it.
 func decodeSnapshot(in io.Reader) (SnapshotInfo, *fsm, error) {
 	r, err := newSnapshotReader(in)
 	if err != nil {
@@ -52,7 +52,7 @@ func decodeSnapshot(in io.Reader) (SnapshotInfo, *fsm, error) {
 	f.sizes = map[string]uint64{}
 	err = f.Restore(r)
 	if bad := r.verified(); err == nil || bad != nil {
-		// A checksum error is the real cause of the state machine's error.
+		// If there is a checksum error, report it, because it caused the state machine's error.
 		err = bad
 	}
 	if err != nil {

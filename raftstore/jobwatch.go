@@ -10,8 +10,8 @@ type hub struct {
 	job map[string]map[chan struct{}]struct{}
 }
 
-// watch returns a channel that receives a value after each change of the job, or of any job if job is empty. It also returns a
-// function that ends the watch.
+// `watch` returns a channel that receives a value after each change of the given job, or of any job if `job` is empty. It also
+// returns a function that ends the watch.
 func (h *hub) watch(job string) (<-chan struct{}, func()) {
 	ch := make(chan struct{}, 1)
 	h.mu.Lock()

@@ -24,12 +24,12 @@ func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 
 // LeaderChanges returns a channel that holds a value after any change of leader that this node sees, including its own election or
 // loss of leadership. Values do not pile up, so after receiving one, check [Node.Leader] and [Node.IsLeader]. The channel initially
-// holds a value. The function cancel ends the notifications, and may be called more than once.
+// holds a value. The function `cancel` ends the notifications, and may be called more than once.
 func (n *Node) LeaderChanges() (changes <-chan struct{}, cancel func()) {
 	return n.changes.subscribe()
 }
 
-// broadcast wakes subscribers without ever blocking.
+// `broadcast` wakes subscribers without ever blocking.
 type broadcast struct {
 	mu   sync.Mutex
 	subs map[chan struct{}]struct{}
@@ -62,7 +62,7 @@ func (b *broadcast) notify() {
 	}
 }
 
-// observe wakes the subscribers on Raft's observations, and passes each leader to sawLeader. It uses the observer's filter as a
+// `observe` wakes the subscribers on Raft's observations, and passes each leader to sawLeader. It uses the observer's filter as a
 // callback, because Raft calls that for every observation, whereas its channels may drop some.
 func (b *broadcast) observe(r *raft.Raft, sawLeader func(raft.ServerID)) {
 	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
@@ -77,8 +77,8 @@ func (b *broadcast) observe(r *raft.Raft, sawLeader func(raft.ServerID)) {
 	}))
 }
 
-// await starts a Raft operation and waits for it until ctx ends. It is needed because neither starting the operation, which blocks
-// while the main loop is busy, nor the future's Error method takes a context.
+// `await` starts a Raft operation and waits for it until ctx ends. It is needed because neither starting the operation, which
+// blocks while the main loop is busy, nor the future's Error method takes a context.
 func (n *Node) await(ctx context.Context, awaited string, start func() raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- start().Error() }()

@@ -19,7 +19,7 @@ func (n *Node) watchLeader() {
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	started := time.Now()
-	var woken time.Time // the contact after which Raft was woken
+	var woken time.Time // the time of the leader's last contact when Raft was last woken
 	patience := sentryPatience(timeout)
 	for {
 		select {
@@ -45,8 +45,7 @@ func (n *Node) watchLeader() {
 	}
 }
 
-// sentryPatience adds a random part, so that followers do not all stand for
-// election in the same moment.
+// sentryPatience adds random jitter to the timeout, so that followers do not all stand for election at the same moment.
 func sentryPatience(timeout time.Duration) time.Duration {
 	return timeout + rand.N(timeout/5)
 }

@@ -18,16 +18,16 @@ type logCache struct {
 	onWrite func(last uint64)
 
 	mu sync.RWMutex
-	// ring holds the entries in [first, next), each at its index modulo the length. They are copies, because Raft's own entries are
-	// part of futures that hold their results.
+	// `ring` holds the entries in [first, next), each at its log index modulo len(ring). They are copies, because Raft's own
+	// entries are part of futures that hold their results.
 	ring        []raft.Log
 	first, next uint64
-	// The field bytes is the total size of the entries, at most maxBytes.
+	// The field `bytes` is the total size of the entries, at most maxBytes.
 	bytes, maxBytes int
 }
 
-// The limits of a logCache. It holds as many entries as may be undecided, so that a cluster that keeps up never reads one from
-// disk.
+// These are the limits of a logCache. The cache holds as many entries as may be undecided at once, so a cluster that keeps up never
+// reads an entry from disk.
 const (
 	logCacheEntries = 4096
 	logCacheBytes   = 64 << 20
@@ -95,14 +95,14 @@ func (c *logCache) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// drop forgets the oldest entry. The caller holds mu.
+// `drop` forgets the oldest entry. The caller holds mu.
 func (c *logCache) drop() {
 	c.bytes -= len(c.place(c.first).Data)
 	*c.place(c.first) = raft.Log{}
 	c.first++
 }
 
-// clear forgets all entries. The caller holds mu.
+// `clear` forgets all entries. The caller holds mu.
 func (c *logCache) clear() {
 	clear(c.ring)
 	c.first, c.next, c.bytes = 0, 0, 0

@@ -11,15 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// diskStore is what a log store on disk offers to Raft.
+// diskStore is the interface that an on-disk log store provides to Raft.
 type diskStore interface {
 	raft.LogStore
 	raft.StableStore
 	Close() error
 }
 
-// logStore watches a diskStore: an operation that does not return in time, and a write that fails, end the node. Raft itself would
-// keep leading with a hung disk (hashicorp/raft issue 503), and after a failed fsync nobody knows what is on the disk.
+// logStore wraps a diskStore, and stops the node if an operation does not return in time or a write fails. Raft itself would keep
+// leading with a hung disk (hashicorp/raft issue 503), and after a failed fsync nobody knows what is on the disk.
 type logStore struct {
 	disk diskStore
 	dog  *watchdog
@@ -34,8 +34,7 @@ var (
 	_ raft.StableStore = (*logStore)(nil)
 )
 
-// openTimeout bounds bbolt's own file lock, which the directory lock makes
-// superfluous.
+// openTimeout limits the wait for bbolt's own file lock. The directory lock makes that lock redundant.
 const openTimeout = time.Second
 
 func openLogStore(path string, cfg Config, fail func(reason string)) (*logStore, error) {
@@ -62,7 +61,7 @@ func openLogStore(path string, cfg Config, fail func(reason string)) (*logStore,
 	return s, nil
 }
 
-// openBolt turns the library's panic about keys out of order into an error.
+// openBolt opens the bbolt store. It turns the library's panic about out-of-order keys into an error.
 func openBolt(o raftboltdb.Options) (disk *raftboltdb.BoltStore, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -72,7 +71,7 @@ func openBolt(o raftboltdb.Options) (disk *raftboltdb.BoltStore, err error) {
 	return raftboltdb.New(o)
 }
 
-// watch runs one operation under the watchdog.
+// `watch` runs one operation under the watchdog.
 func (s *logStore) watch(op string, f func() error) error {
 	token := s.dog.begin(op)
 	defer s.dog.end(token)
@@ -82,7 +81,7 @@ func (s *logStore) watch(op string, f func() error) error {
 	return f()
 }
 
-// write is like watch, for operations that must not fail.
+// `write` is like `watch`, for operations that must not fail.
 func (s *logStore) write(op string, f func() error) error {
 	err := s.watch(op, f)
 	if err != nil {
@@ -114,8 +113,8 @@ func (s *logStore) LastIndex() (index uint64, err error) {
 	return index, err
 }
 
-// GetLog implements raft.LogStore. An entry that cannot be read ends the node
-// with a reason; Raft would end it with a panic.
+// GetLog implements raft.LogStore. If an entry cannot be read, GetLog stops the node and gives the reason, whereas Raft would
+// panic.
 func (s *logStore) GetLog(index uint64, log *raft.Log) error {
 	err := s.watch("GetLog", func() error { return s.disk.GetLog(index, log) })
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
@@ -146,8 +145,7 @@ func (s *logStore) wrote(start time.Time, logs ...*raft.Log) {
 	}
 }
 
-// deleteChunk is how many entries one transaction deletes. It holds up the
-// entries that arrive meanwhile for some 10 ms.
+// deleteChunk is how many entries one transaction deletes. Each such transaction delays new entries by about 10 ms.
 const deleteChunk = 1024
 
 // DeleteRange implements raft.LogStore. It deletes in parts: truncating the log after a snapshot can mean hundreds of thousands of
@@ -206,12 +204,11 @@ func (s *logStore) close() error {
 	return s.disk.Close()
 }
 
-// stampKey holds the node id in the log store, so that a store cannot be taken
-// for that of another node.
+// stampKey is the key under which the log store records the node id, so that one node's store cannot be mistaken for another's.
 var stampKey = []byte("holdfast/node-id")
 
-// checkStamp compares the store with the identity of the directory, and marks
-// both when they are new. Error: ErrDataDirCorrupt.
+// checkStamp compares the node id in the store with the data directory's identity. If the store is new, it stamps the store and
+// records that in the identity. Errors: ErrDataDirCorrupt.
 func (s *logStore) checkStamp(self *identity) error {
 	rec := self.record()
 	stamp, err := s.Get(stampKey)

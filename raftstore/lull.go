@@ -5,29 +5,30 @@ import (
 	"time"
 )
 
-// lull lets the goroutines of the Raft library sleep while nothing happens.
+// `lull` lets the goroutines of the Raft library sleep while nothing happens.
 //
-// The library wakes each replicator after every CommitTimeout and sends ten heartbeats in each HeartbeatTimeout, and neither
-// can be turned off. So the transport keeps these goroutines in their calls. They cannot react to anything there, so whatever
-// may give them work ends the lull: a write to the log, a linearizable read, a message that failed, and a change of the leader.
+// The library wakes each replicator after every CommitTimeout and sends ten heartbeats in each HeartbeatTimeout, and neither can be
+// turned off. So the transport blocks these goroutines inside their calls to it. While blocked, they cannot react to anything, so
+// whatever may give them work ends the lull: a write to the log, a linearizable read, a message that failed, and a change of the
+// leader.
 //
 // The zero value is ready for use, and all methods may be called concurrently.
 type lull struct {
 	mu sync.Mutex
-	// The field since is when something last happened. The field newest is the last index of the most recent write to the log.
+	// The field `since` is when something last happened. The field `newest` is the last index of the most recent write to the log.
 	since  time.Time
 	newest uint64
-	ended  chan struct{} // closed by end; nil while nobody sleeps
+	ended  chan struct{} // closed by the `end` method; nil while nobody sleeps
 }
 
-// end wakes all sleepers.
+// `end` ends the lull and wakes all sleeping goroutines.
 func (l *lull) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.endLocked()
 }
 
-// wrote ends the lull after a write to the log.
+// `wrote` ends the lull after a write to the log.
 func (l *lull) wrote(last uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -43,8 +44,8 @@ func (l *lull) endLocked() {
 	}
 }
 
-// The method after returns a channel that is closed when the lull ends, and the last index of the log. The channel is nil if
-// anything has happened within the given time.
+// The method `after` returns a channel that is closed when the lull ends, and the last index of the log. The channel is nil if
+// anything has happened within the last `quiet` interval.
 func (l *lull) after(quiet time.Duration) (ended <-chan struct{}, newest uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,8 +58,8 @@ func (l *lull) after(quiet time.Duration) (ended <-chan struct{}, newest uint64)
 	return l.ended, l.newest
 }
 
-// sleepUntil waits until a lull ends or a time has come, and reports whether it waited at all. It does not wait if the channel
-// ended is nil.
+// sleepUntil waits until `ended` is closed or the time `until` is reached, and reports whether it waited at all. It returns
+// immediately if `ended` is nil.
 func sleepUntil(ended <-chan struct{}, until time.Time) bool {
 	left := time.Until(until)
 	if ended == nil || left <= 0 {
@@ -74,7 +75,8 @@ func sleepUntil(ended <-chan struct{}, until time.Time) bool {
 const (
 	// restAfter is how long a lull lasts before heartbeats slow down. A job with a checkpoint every second keeps them fast.
 	restAfter = 1500 * time.Millisecond
-	// leastMargin is the stall that a leader at rest must still survive. Timeouts up to this length never slow heartbeats down.
+	// leastMargin is the length of a stall that an idle leader must still survive. If the heartbeat timeout is no longer than this,
+	// heartbeats never slow down.
 	leastMargin = 200 * time.Millisecond
 	// longestRestingBeat does not grow with the timeout, because followers may have a shorter timeout than their leader.
 	longestRestingBeat = 100 * time.Millisecond

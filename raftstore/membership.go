@@ -13,7 +13,7 @@ import (
 // committed yet.
 type Member struct {
 	ID string
-	// Name is the NodeName of the member, empty if this node has not met it.
+	// Name is the NodeName of the member, or empty if this node has not yet exchanged a handshake with it.
 	Name    string
 	Address string
 	// Voter is false for a member that receives the log without a vote.
@@ -30,7 +30,7 @@ func (n *Node) Members() []Member {
 	return members
 }
 
-// servers returns the newest configuration. Raft's future for it is already resolved, so this does not block.
+// `servers` returns the servers of the newest Raft configuration. Raft's future for it is already resolved, so this does not block.
 func (n *Node) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.ID()) }
@@ -44,9 +44,9 @@ func (n *Node) member(id string) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// AddMember adds the node with this id at this address, or changes the address and the vote of a member. The node must be up,
-// because it is asked for its id first. A new voter starts as a non-voter until it has caught up, so that a slow newcomer does not
-// delay commits. Leader only.
+// AddMember adds the node with the given id and address to the cluster, or changes an existing member's address and voter status.
+// The node must be up, because it is asked for its id first. A new voter starts as a non-voter until it has caught up, so that a
+// slow newcomer does not delay commits. AddMember must be called on the leader.
 //
 // # Errors
 //
@@ -119,8 +119,7 @@ func (n *Node) awaitCaughtUp(ctx context.Context, id, address string) error {
 	}
 }
 
-// RemoveMember removes a member. A leader that removes itself steps down.
-// Leader only.
+// RemoveMember removes a member. A leader that removes itself steps down. RemoveMember must be called on the leader.
 //
 // # Errors
 //
@@ -135,7 +134,8 @@ func (n *Node) RemoveMember(ctx context.Context, id string) error {
 	return n.changeConfig(ctx, "remove", func() raft.Future { return n.raft.RemoveServer(raft.ServerID(id), 0, untilDeadline(ctx)) })
 }
 
-// untilDeadline returns how long a change may wait for its turn. Zero means no limit.
+// untilDeadline returns the time until ctx's deadline, which is how long a membership change may wait for its turn. Zero means no
+// limit.
 func untilDeadline(ctx context.Context) time.Duration {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -168,9 +168,9 @@ func (n *Node) WaitMember(ctx context.Context) error {
 	}
 }
 
-// TransferLeadership hands leadership to a voter or, with an empty id, to the voter with the most recent log. Leader only. It is
-// meant for a node that is about to stop: a transfer that hangs for DrainTimeout calls Exit, because Raft may then refuse writes
-// forever (hashicorp/raft issue 696).
+// TransferLeadership hands leadership to the given voter or, if toID is empty, to the voter with the most recent log. It must be
+// called on the leader. It is meant for a node that is about to stop: a transfer that hangs for DrainTimeout calls Exit, because
+// Raft may then refuse writes forever (hashicorp/raft issue 696).
 //
 // # Errors
 //
@@ -217,8 +217,7 @@ func (n *Node) finishTransfer(f raft.Future, start time.Time) error {
 	return err
 }
 
-// refusesWrites reports whether this leader still refuses entries on account of
-// a transfer when ctx ends.
+// refusesWrites reports whether, when ctx ends, this leader is still refusing entries because of a leadership transfer.
 func (n *Node) refusesWrites(ctx context.Context) bool {
 	for n.IsLeader() {
 		err := n.await(ctx, "end of a failed transfer", n.barrier)

@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// metrics holds what a node counts and times as it works. Values that can be read at any time are left to nodeCollector and
-// stateCollector, which cost nothing between scrapes.
+// `metrics` holds the counters and timings that a node updates as it works. Values that can be read at any time are left to
+// nodeCollector and stateCollector, which cost nothing between scrapes.
 type metrics struct {
 	leaderChanges prometheus.Counter
-	// By Class of the outcome; Final is "decided".
+	// `proposals` counts proposals by the Class of their outcome. Final is labelled "decided".
 	proposals     [3]prometheus.Counter
 	commitSeconds prometheus.Histogram
 
@@ -34,10 +34,10 @@ type metrics struct {
 	all []prometheus.Collector
 
 	mu     sync.Mutex
-	leader raft.ServerID // the last one that was seen
+	leader raft.ServerID // the most recently seen leader
 }
 
-// latencyBuckets go from 100 µs to 6.5 s.
+// latencyBuckets returns histogram buckets from 100 µs to 6.5 s.
 func latencyBuckets() []float64 { return prometheus.ExponentialBuckets(0.0001, 2, 17) }
 
 func newMetrics() *metrics {
@@ -78,13 +78,13 @@ func newMetrics() *metrics {
 	return m
 }
 
-// settled counts the outcome of a proposal.
+// `settled` counts the outcome of a proposal.
 func (m *metrics) settled(err error) { m.proposals[Outcome(err)].Inc() }
 
-// committed records the latency of a proposal, from the time when Raft took it.
+// `committed` records the latency of a proposal, from the time when Raft took it.
 func (m *metrics) committed(start time.Time) { m.commitSeconds.Observe(time.Since(start).Seconds()) }
 
-// wrote records the duration of a write of entries.
+// `wrote` records how long it took to write log entries.
 func (m *metrics) wrote(start time.Time, logs ...*raft.Log) {
 	m.logWriteSeconds.Observe(time.Since(start).Seconds())
 	bytes := 0
@@ -95,7 +95,7 @@ func (m *metrics) wrote(start time.Time, logs ...*raft.Log) {
 	m.logBytes.Add(float64(bytes))
 }
 
-// snapshot counts a successful or failed snapshot.
+// `snapshot` counts a successful or failed snapshot.
 func (m *metrics) snapshot(start time.Time, w *snapshotWriter, err error) {
 	if err != nil {
 		m.snapshotsFailed.Inc()
@@ -183,8 +183,7 @@ func (c nodeCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(snapshotsBytesDesc, float64(bytesBelow(c.n.dir.file("snapshots"))))
 }
 
-// contactAge returns the age of the newest message of this leader that a member
-// answered.
+// contactAge returns how long ago this leader sent the newest message that the given member answered.
 func (n *Node) contactAge(id string) (time.Duration, bool) {
 	if !n.IsLeader() || id == n.ID() {
 		return 0, false
@@ -221,7 +220,7 @@ func bytesBelow(dir string) (n int64) {
 	return n
 }
 
-// The metrics of stateCollector beside those of the coordinator.
+// These are the metrics that stateCollector reports in addition to the coordinator's.
 var (
 	stateLabels = []string{"job_name", "operator", "state"}
 	keysDesc    = prometheus.NewDesc("holdfast_keyed_keys", "Keys of a named state of the memory backend, over all its subtasks.", stateLabels, nil)
@@ -271,7 +270,7 @@ func keyedMetrics(view *coordinator.View, k *keyed.Store, nowMs int64) []prometh
 			}
 			keys, bytes = keys+n, bytes+b
 			if s.Limit > 0 && float64(b)/float64(s.Limit) > fullest {
-				if live, _, err := k.LiveBytes(id, s.StateID, nowMs); err == nil { // an idle job removes nothing that has expired
+				if live, _, err := k.LiveBytes(id, s.StateID, nowMs); err == nil { // an idle job never removes its expired entries
 					b = live
 				}
 				fullest = max(fullest, float64(b)/float64(s.Limit))
@@ -290,7 +289,7 @@ func keyedMetrics(view *coordinator.View, k *keyed.Store, nowMs int64) []prometh
 		prometheus.MustNewConstMetric(memoryDesc, prometheus.GaugeValue, float64(k.MemoryBytes())))
 }
 
-// register registers collectors with a registry, unless that is nil.
+// `register` registers the collectors with r. It does nothing if r is nil.
 func register(r prometheus.Registerer, all ...prometheus.Collector) error {
 	if r == nil {
 		return nil

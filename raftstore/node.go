@@ -39,7 +39,7 @@ type Node struct {
 	stopped     chan struct{}
 }
 
-// retainedSnapshots is the number kept on disk.
+// retainedSnapshots is the number of log snapshots that are kept on disk.
 const retainedSnapshots = 2
 
 // Open starts the node on its data directory. With InitialCluster, it first waits until it has met all initial members, or ctx
@@ -65,14 +65,14 @@ func Open(ctx context.Context, cfg Config, sm StateMachine) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("raftstore: register metrics: %w", err), n.Close())
 	}
 	if n.Membership() == WasRemoved {
-		// The node is not up; the services on it report its membership.
+		// The node was removed from its cluster, so it is not up. The services that run on it report that status.
 		return n, nil
 	}
 	n.logger.Info("node is up", "node", n.ID(), "name", n.Name(), "cluster", n.ClusterID(), "peers", n.Address())
 	return n, nil
 }
 
-// open starts the parts in order.
+// `open` starts the node's components in order.
 func (n *Node) open(ctx context.Context) (err error) {
 	if n.dir, err = openDataDir(n.cfg.DataDir); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (n *Node) startRaft() error {
 	}
 	n.shell.running.Store(true)
 	n.changes.observe(n.raft, func(leader raft.ServerID) {
-		n.lull.end() // a leader that steps down or shuts down first forgets who leads
+		n.lull.end() // a leader forgets who leads before it steps down or shuts down
 		n.metrics.sawLeader(leader)
 	})
 	go n.watchLeader()
@@ -127,8 +127,8 @@ func (n *Node) startRaft() error {
 	return nil
 }
 
-// newRaft turns the library's panic about a log with a hole into an error. Such a hole exists when the newest snapshot is refused
-// and the log does not reach back to the previous snapshot.
+// newRaft starts Raft, and turns the library's panic about a log with a hole into an error. Such a hole exists when the newest
+// snapshot is refused and the log does not reach back to the previous snapshot.
 func newRaft(rc *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, trans raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -142,7 +142,7 @@ func newRaft(rc *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.Stab
 	return r, nil
 }
 
-// exit calls Config.Exit once.
+// `exit` calls Config.Exit once.
 func (n *Node) exit(reason string) { n.exitOnce.Do(func() { n.cfg.Exit(reason) }) }
 
 // Close stops the node gracefully. It refuses new proposals, hands leadership to another voter, settles open proposals, stops Raft,
@@ -184,7 +184,7 @@ func (n *Node) Kill() {
 	})
 }
 
-// stop ends everything that the method open started, in reverse order.
+// `stop` ends everything that the method `open` started, in reverse order.
 func (n *Node) stop() error {
 	close(n.stopped)
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.DrainTimeout)
@@ -204,7 +204,7 @@ func (n *Node) stop() error {
 	}
 }
 
-// release closes what is open, also after a start that failed half way.
+// `release` closes whatever is open. It also works after a start that failed halfway.
 func (n *Node) release() error {
 	var errs []error
 	if n.transport != nil {
@@ -235,9 +235,8 @@ func (n *Node) Address() string { return n.port.addr.String() }
 // for a node that has not been added to one yet.
 func (n *Node) ClusterID() string { return n.self.clusterID() }
 
-// PeerListener returns the listener for connections of kind rpc on the peer
-// port, for the services between nodes. Each has passed the handshake, which
-// proves nothing about who dialed. Closing it does not close the port.
+// PeerListener returns the listener for connections of kind rpc on the peer port, for the services between nodes. Each connection
+// has passed the handshake, which proves nothing about who dialed. Closing the listener does not close the port.
 func (n *Node) PeerListener() net.Listener { return n.port.rpc }
 
 // DialPeer opens a connection of kind rpc to the member with this id, which may

@@ -17,8 +17,8 @@ import (
 // maxHandshakes limits the connections whose handshake is in progress.
 const maxHandshakes = 128
 
-// peerPort is the one port that other nodes connect to. It reads the greeting
-// of each connection and hands it on by kind.
+// peerPort is the one port that other nodes connect to. It reads the greeting of each connection and dispatches the connection
+// according to its kind.
 type peerPort struct {
 	ln      net.Listener
 	self    *identity
@@ -80,7 +80,8 @@ func BoundAddress(listen string, bound net.Addr) string {
 	return net.JoinHostPort(host, port)
 }
 
-// ListenError adds advice to the error for an address that cannot be listened on. key is the name of the setting with that address.
+// ListenError adds advice to the error for an address that cannot be listened on. `key` is the name of the setting that holds that
+// address.
 func ListenError(key, address string, err error) error {
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
@@ -93,7 +94,7 @@ func ListenError(key, address string, err error) error {
 	return fmt.Errorf("%s: %w", key, err)
 }
 
-// serve accepts until the port is closed.
+// `serve` accepts connections until the port is closed.
 func (p *peerPort) serve() {
 	for {
 		conn, err := p.ln.Accept()
@@ -101,7 +102,7 @@ func (p *peerPort) serve() {
 			return
 		}
 		if err != nil {
-			// Out of descriptors, most likely: wait instead of spinning.
+			// The process has most likely run out of file descriptors, so wait instead of spinning.
 			p.logger.Warn("cannot accept peer connections", "err", err)
 			select {
 			case <-p.done:
@@ -119,7 +120,7 @@ func (p *peerPort) serve() {
 	}
 }
 
-// handle reads one greeting, answers it and hands the connection on.
+// `handle` reads one greeting, answers it, and dispatches the connection.
 func (p *peerPort) handle(raw net.Conn) {
 	conn := p.track(raw)
 	if conn == nil {
@@ -162,8 +163,8 @@ func (p *peerPort) greet(conn *peerConn) (greeting, error) {
 	default:
 		a.Code, a.Message = p.judge(conn, g)
 	}
-	// Read the whole hello again, at one moment. judge may have made a joining node a member, and a node must never name its
-	// cluster without that cluster's members.
+	// Take a fresh, consistent copy of the whole `hello`. The call to `judge` may have made a joining node a member, and a node
+	// must never name its cluster without that cluster's members.
 	a.hello = p.self.hello(a.Applied)
 	if why := p.self.versions.Check(g.Versions.Cluster); g.Versions.Cluster != 0 && why != nil {
 		p.logger.Warn("a cluster tries to reach this node, but this build does not support its cluster version", "node", g.From, "name", g.FromName, "err", why)
@@ -210,12 +211,12 @@ func (p *peerPort) judge(conn *peerConn, g greeting) (answerCode, string) {
 	return p.self.judge(g)
 }
 
-// dial opens a connection and does the handshake. ctx bounds both.
+// `dial` opens a connection and performs the handshake. ctx limits both steps.
 func (p *peerPort) dial(ctx context.Context, kind connKind, id, address string) (net.Conn, answer, error) {
 	return p.dialFor(ctx, p.self.clusterID(), kind, id, address)
 }
 
-// dialFor is like dial, for a node that may not belong to the cluster yet.
+// dialFor is like `dial`, for a node that may not belong to the cluster yet.
 func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind, id, address string) (net.Conn, answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
@@ -230,7 +231,7 @@ func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind,
 	}
 	a, err := p.introduce(ctx, conn, clusterID, kind, id)
 	if a.ClusterID != "" && a.ClusterID == p.self.clusterID() {
-		p.book.note(p.book.met, a.NodeID, address) // even if it is not the node that was expected
+		p.book.note(p.book.met, a.NodeID, address) // record the address even if an unexpected node answered
 	}
 	if err == nil && a.isAgent() {
 		p.book.noteAgent(a.NodeID)
@@ -238,7 +239,7 @@ func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind,
 	if err != nil {
 		_ = conn.Close()
 		if a.Code == answerDialerVersion && a.ClusterID == clusterID {
-			// Only an answer to this node's own dial counts, so that a stranger who calls the node cannot stop it.
+			// Only an answer to this node's own dial counts, so that an unknown peer that connects to the node cannot stop it.
 			p.unfit(a.Message)
 		}
 		return nil, a, fmt.Errorf("raftstore: handshake with %s: %w", address, err)
@@ -276,7 +277,7 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 	}
 	if err == nil {
 		if err := p.self.proves(certificateOf(conn), a.NodeID, a.Name); err != nil {
-			return answer{}, err // its answer cannot be trusted
+			return answer{}, err // the peer's answer cannot be trusted
 		}
 		err = a.err()
 	}
@@ -293,7 +294,7 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 	return a, conn.SetDeadline(time.Time{})
 }
 
-// askHello fetches what the node at an address says about itself. If an id is given and another node answers, it returns
+// askHello fetches the self-description of the node at `address`. If id is not empty and a different node answers, it returns
 // ErrWrongNode.
 func (p *peerPort) askHello(ctx context.Context, id, address string) (hello, error) {
 	conn, a, err := p.dial(ctx, kindHello, id, address)
@@ -314,7 +315,7 @@ func (p *peerPort) helloOf(ctx context.Context, id, configured string) (hello, e
 	return a.hello, nil
 }
 
-// close ends the port and every connection that came or went through it.
+// `close` closes the port and all of its incoming and outgoing connections.
 func (p *peerPort) close() {
 	p.mu.Lock()
 	conns := p.conns
@@ -333,7 +334,7 @@ func (p *peerPort) close() {
 	p.rpc.drain()
 }
 
-// peerConn is a connection that the port tracks, so that close can end it.
+// peerConn is a connection that the port tracks, so that closing the port also closes the connection.
 type peerConn struct {
 	// Conn is the raw connection, or TLS on top of it. It is set before the connection is shared.
 	net.Conn
@@ -341,8 +342,7 @@ type peerConn struct {
 	port *peerPort
 }
 
-// track registers a connection, or closes it and returns nil if the port is
-// closed.
+// `track` registers a connection. If the port is already closed, it closes the connection and returns nil.
 func (p *peerPort) track(conn net.Conn) *peerConn {
 	c := &peerConn{Conn: conn, raw: conn, port: p}
 	p.mu.Lock()

@@ -55,7 +55,7 @@ func checkOwn(files tlsfiles.Files, m *tlsfiles.Material, name string) error {
 	return nil
 }
 
-// accept does the TLS handshake of an incoming connection.
+// `accept` performs the TLS handshake of an incoming connection.
 func (t *peerTLS) accept(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	cfg := t.files.Server()
 	cfg.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -70,9 +70,9 @@ func (t *peerTLS) accept(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	return conn, nil
 }
 
-// dial does the TLS handshake of an outgoing connection. The certificate is not compared with the address, because only the
-// following frame says which node answers. It must be a node certificate from the CA, and must then match the node that the frame
-// names.
+// `dial` performs the TLS handshake of an outgoing connection. The certificate is not compared with the address, because only the
+// following frame says which node answers. The certificate must be a node certificate from the CA, and must then match the node
+// that the frame names.
 func (t *peerTLS) dial(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	cfg := t.files.Client("")
 	roots := cfg.RootCAs
@@ -117,7 +117,7 @@ func certificateOf(conn net.Conn) *x509.Certificate {
 	return t.ConnectionState().PeerCertificates[0]
 }
 
-// proves checks a node's claimed name against its certificate, and against the name already known for its id. Otherwise one node
+// `proves` checks a node's claimed name against its certificate, and against the name already known for its id. Otherwise one node
 // could impersonate another.
 func (i *identity) proves(c *x509.Certificate, id, name string) error {
 	if c == nil {
@@ -138,7 +138,7 @@ func (i *identity) nameOf(id string) string {
 	return i.names[id]
 }
 
-// plaintext reports whether a handshake failed because a Holdfast node dialed without TLS.
+// `plaintext` reports whether a handshake failed because a Holdfast node dialed without TLS.
 func plaintext(err error) bool {
 	var header tls.RecordHeaderError
 	return errors.As(err, &header) && string(header.RecordHeader[:len(frameMagic)]) == frameMagic

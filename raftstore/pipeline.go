@@ -8,28 +8,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pipeline keeps a replicator of the Raft library from deadlocking (hashicorp/raft issue 612, open).
+// `pipeline` keeps a replicator of the Raft library from deadlocking (hashicorp/raft issue 612, open).
 //
 // The library reads the answers of a pipeline in one goroutine, which exits at the first unsuccessful answer. It sends in another
 // goroutine, which notices that exit only between two sends. A send that starts at that moment passes its request to a decoder that
 // is blocked on an answer that nobody reads, and both wait forever. The follower then gets heartbeats but no more entries until the
 // leader restarts, and the leader cannot be stopped.
 //
-// So answers are taken from the decoder at once and kept until they are read. A
-// send then waits for one answer from the network, which has a timeout.
+// To prevent that, this type takes answers from the decoder immediately, and buffers them until they are read. A send then waits
+// only for one answer from the network, and that wait has a timeout.
 //
-// pipeline also drops redundant appends. The library sends an append every CommitTimeout, even without entries, so that followers
-// learn the commit index soon. In an idle cluster that is a hundred messages per second and follower, which is most of its cost.
-// Once the follower has confirmed the whole log and knows that it is committed, the replicator sleeps; see lull.
+// `pipeline` also drops redundant appends. The library sends an append every CommitTimeout, even without entries, so that followers
+// learn the commit index soon. In an idle cluster that is a hundred messages per second for each follower, which accounts for most
+// of the idle load. Once the follower has confirmed the whole log and knows that it is committed, the replicator sleeps; see lull.
 type pipeline struct {
 	raft.AppendPipeline
-	// commit and previous are the indexes in the last append, and sent is when it was sent. The library sends from one goroutine.
+	// `commit` and `previous` are the indexes in the last append, and `sent` is when that append was sent. The library sends from
+	// only one goroutine.
 	commit, previous uint64
 	sent             time.Time
 	repeat           time.Duration
 	lull             *lull
-	// unread counts the appends whose answers the library has not read yet. An answer may end the pipeline, and a
-	// replicator that sleeps would not notice.
+	// `unread` counts the appends whose answers the library has not read yet. An answer may end the pipeline, and a replicator that
+	// sleeps would not notice.
 	unread  atomic.Int64
 	answers chan raft.AppendFuture
 	closed  chan struct{}
@@ -42,7 +43,7 @@ func newPipeline(inner raft.AppendPipeline, repeat time.Duration, lull *lull) *p
 	return p
 }
 
-// forward passes answers on in order. Its buffer stays small, because few sends follow the reader's exit.
+// `forward` passes answers on in order. Its buffer stays small, because few sends follow the reader's exit.
 func (p *pipeline) forward() {
 	var kept []raft.AppendFuture
 	for {
@@ -74,7 +75,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	boundCommit(args)
 	last, now := args.PrevLogEntry+uint64(len(args.Entries)), time.Now()
 	if len(args.Entries) == 0 && args.LeaderCommitIndex == p.commit && last == p.previous {
-		// After a sleep the request is out of date. The library comes back with a new one.
+		// After a sleep the request is out of date. The library will call again with a new one.
 		if p.sleep() || now.Sub(p.sent) < p.repeat {
 			return nil, nil
 		}
@@ -84,7 +85,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// sleep waits out a lull if the follower needs nothing, and reports whether it did.
+// `sleep` blocks until the lull is over if the follower needs nothing. It reports whether it blocked.
 func (p *pipeline) sleep() bool {
 	ended, newest := p.lull.after(repeatAppends)
 	if newest != p.previous || p.commit != p.previous || p.unread.Load() > 0 {

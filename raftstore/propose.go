@@ -18,17 +18,17 @@ type Future interface {
 	//
 	// # Errors
 	//
-	// Ask [Outcome] for the class. ErrNotLeader, ErrOverloaded, ErrCommandTooLarge and ErrInvalidCommand are not applied;
-	// ErrLeadershipLost, ErrTimeout (ctx ended: the proposal continues), ErrAborted and ErrHalted are unknown; ErrShutdown may be
-	// of either class.
+	// Call [Outcome] to get the class of an error. After ErrNotLeader, ErrOverloaded, ErrCommandTooLarge and ErrInvalidCommand, the
+	// command was not applied. After ErrLeadershipLost, ErrTimeout (ctx ended, but the proposal continues), ErrAborted and
+	// ErrHalted, the outcome is unknown. ErrShutdown may have either class.
 	Wait(ctx context.Context) (result any, index uint64, err error)
 	// Done is closed when the outcome is known.
 	Done() <-chan struct{}
 }
 
-// proposal is one command in flight. It implements Future.
+// `proposal` is one command in flight. It implements Future.
 type proposal struct {
-	ctx  context.Context // bounds the time in the queue only
+	ctx  context.Context // limits only the time spent in the queue
 	data []byte
 	done chan struct{}
 	once sync.Once
@@ -74,11 +74,11 @@ func (p *proposal) Wait(ctx context.Context) (any, uint64, error) {
 	}
 }
 
-// proposer is the bounded queue in front of Raft. Raft's own Apply blocks while
-// its main loop writes to the disk, and bounds nothing that is in flight.
+// `proposer` is the bounded queue in front of Raft. Raft's own Apply blocks while its main loop writes to the disk, and does not
+// limit the proposals in flight.
 //
-// One goroutine hands proposals over, so that the order of submit is the order in the log. Another goroutine collects the outcomes
-// in the same order.
+// One goroutine hands proposals to Raft, so that they enter the log in the order of the calls to `submit`. Another goroutine
+// collects the outcomes in the same order.
 type proposer struct {
 	apply    func(data []byte) raft.ApplyFuture
 	maxCount int
@@ -90,10 +90,10 @@ type proposer struct {
 
 	mu      sync.Mutex
 	queue   []*proposal
-	open    map[*proposal]struct{} // queued or handed over, outcome unknown
+	open    map[*proposal]struct{} // proposals that are queued or handed to Raft, and still undecided
 	bytes   int64
 	closed  bool
-	drained chan struct{} // closed when closed and open is empty
+	drained chan struct{} // closed once the proposer is closed and `open` is empty
 }
 
 type handedOver struct {
@@ -113,7 +113,7 @@ func newProposer(cfg Config, m *metrics, apply func([]byte) raft.ApplyFuture) *p
 	return q
 }
 
-// submit queues p. It never blocks.
+// `submit` queues p. It never blocks.
 func (q *proposer) submit(p *proposal) {
 	if err := q.enqueue(p); err != nil {
 		q.metrics.settled(err)
@@ -143,7 +143,7 @@ func (q *proposer) enqueue(p *proposal) error {
 	return nil
 }
 
-// finish settles p and frees its place in the queue.
+// `finish` records the outcome of p and frees its place in the queue.
 func (q *proposer) finish(p *proposal, result any, index uint64, err error) {
 	p.settle(result, index, err)
 	q.mu.Lock()
@@ -157,7 +157,7 @@ func (q *proposer) finish(p *proposal, result any, index uint64, err error) {
 	q.noteDrained()
 }
 
-// noteDrained closes the channel drained once the proposer is closed and has no open proposals. The caller holds mu.
+// noteDrained closes the channel `drained` once the proposer is closed and has no open proposals. The caller holds mu.
 func (q *proposer) noteDrained() {
 	if !q.closed || len(q.open) > 0 {
 		return
@@ -186,14 +186,14 @@ func (q *proposer) handOver() {
 				q.finish(p, nil, 0, withClass(NotApplied, fmt.Errorf("raftstore: the proposal was cancelled while it was queued: %w", err)))
 				continue
 			}
-			// The channel has room for all that may be open.
+			// The channel has room for the maximum number of open proposals.
 			at := time.Now()
 			q.handed <- handedOver{p: p, f: q.apply(p.data), at: at}
 		}
 	}
 }
 
-// collect waits for the outcomes.
+// `collect` waits for the outcomes of the proposals that were handed to Raft.
 func (q *proposer) collect() {
 	for {
 		select {
@@ -215,7 +215,7 @@ func (q *proposer) collect() {
 	}
 }
 
-// drain refuses new proposals and waits for the open ones until ctx ends.
+// `drain` refuses new proposals and waits for the open ones until ctx ends.
 func (q *proposer) drain(ctx context.Context) {
 	q.mu.Lock()
 	q.closed = true
@@ -227,7 +227,7 @@ func (q *proposer) drain(ctx context.Context) {
 	}
 }
 
-// abandon settles the proposals that are still open. It is called after Raft has stopped, when no more outcomes can arrive.
+// `abandon` fails the proposals that are still open. It is called after Raft has stopped, when no more outcomes can arrive.
 func (q *proposer) abandon() {
 	close(q.stop)
 	q.mu.Lock()
@@ -270,18 +270,17 @@ func applyError(err error) error {
 
 // Propose queues a command for the log, and returns immediately.
 //
-// payload must not be changed until Propose returns; it is copied. ctx bounds
-// the time in the queue before Raft takes the command, not what follows.
+// `payload` is copied, and must not be changed until Propose returns. ctx limits only the time that the command waits in the queue
+// before Raft takes it.
 //
 // # Consistency
 //
-// The order of calls is the order in the log. A command can be left out of that
-// order (not applied) while a later one is taken, when leadership was lost and
-// won again in between.
+// Commands enter the log in the order of the calls. If leadership is lost and regained, a command may be skipped (not applied) even
+// though a later one is accepted.
 //
 // # Errors
 //
-// Propose reports errors by the future: see [Future.Wait].
+// Propose reports errors through the returned Future: see [Future.Wait].
 func (n *Node) Propose(ctx context.Context, cmdType uint32, payload []byte) Future {
 	data, err := encodeEnvelope(cmdType, payload)
 	switch {

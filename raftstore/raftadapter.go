@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 )
 
-// maxRepeatedInstalls is how often one snapshot may be installed with nothing
-// applied in between (hashicorp/raft issue 697).
+// maxRepeatedInstalls is how many times the same snapshot may be installed with nothing applied in between (hashicorp/raft issue
+// 697).
 const maxRepeatedInstalls = 3
 
-// shell is the state machine as Raft sees it. It checks envelopes and snapshots, tracks the applied index, and stops the node if
+// `shell` is the state machine as Raft sees it. It checks envelopes and snapshots, tracks the applied index, and stops the node if
 // continuing would make this replica diverge. Raft calls it from one goroutine.
 type shell struct {
 	sm        StateMachine
@@ -27,15 +27,15 @@ type shell struct {
 	applied   appliedIndex
 	metrics   *metrics
 	halted    atomic.Bool
-	// saveVersion stores the cluster version on disk, and the field version is the value that it stored last. The field unsupported
-	// says why a snapshot of another version was refused. The field refused says why the newest snapshot was refused, for any
+	// saveVersion stores the cluster version on disk, and the field `version` is the value that it stored last. The field `unsupported`
+	// says why a snapshot of another version was refused. The field `refused` says why the newest snapshot was refused, for any
 	// reason.
 	saveVersion func(v uint32) error
 	version     uint32
 	unsupported error
 	refused     error
 
-	// running is set once Raft is up. Restores before that come from this node's own disk, and do not count as installs.
+	// `running` is set once Raft is up. Restores before that come from this node's own disk, and do not count as installs.
 	running  atomic.Bool
 	installs struct {
 		index uint64
@@ -52,8 +52,7 @@ var (
 // applied here.
 type haltedResult struct{}
 
-// halt freezes the state and calls Exit. Nothing is applied afterwards, even if
-// Exit returns.
+// `halt` freezes the state and calls Exit. Nothing is applied afterwards, even if Exit returns.
 func (s *shell) halt(reason string) {
 	if s.halted.CompareAndSwap(false, true) {
 		s.exit(reason)
@@ -63,8 +62,8 @@ func (s *shell) halt(reason string) {
 // Apply implements raft.FSM.
 func (s *shell) Apply(l *raft.Log) any { return s.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. Besides commands Raft hands over
-// configuration changes, which only move the index.
+// ApplyBatch implements raft.BatchingFSM. Besides commands, Raft passes configuration changes, which only advance the applied
+// index.
 func (s *shell) ApplyBatch(logs []*raft.Log) []any {
 	results := make([]any, len(logs))
 	err := s.applyAll(logs, results)
@@ -182,7 +181,7 @@ func (s *shell) restore(in io.Reader) (snapshotHeader, error) {
 		return snapshotHeader{}, fmt.Errorf("raftstore: restore snapshot of index %d: %w", r.header.Index, err)
 	}
 	if err := r.verified(); err != nil {
-		// The new state is in place, but it is not that of the snapshot.
+		// The new state has been installed, but it does not match the snapshot.
 		s.halt(fmt.Sprintf("state machine loaded an invalid snapshot of index %d: %v", r.header.Index, err))
 		return snapshotHeader{}, err
 	}
@@ -194,9 +193,8 @@ func (s *shell) restore(in io.Reader) (snapshotHeader, error) {
 	return r.header, nil
 }
 
-// countInstall ends the node when a leader sends it the same snapshot again and
-// again, because the entries after it are refused each time. A restart helps if
-// the log on disk is good; otherwise the node must come back as a new member.
+// countInstall stops the node when a leader sends it the same snapshot again and again, because the entries after it are refused
+// each time. A restart helps if the log on disk is good; otherwise the node must come back as a new member.
 func (s *shell) countInstall(index uint64) {
 	if !s.running.Load() {
 		return

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pollApplied is how often a wait polls for Raft's internal entries at the end of the log, which the state machine never sees and
-// so cannot signal.
+// pollApplied is the polling interval for waits on Raft's internal entries at the end of the log. The state machine never sees
+// those entries, so it cannot signal them.
 const pollApplied = 5 * time.Millisecond
 
 // AppliedIndex returns the index of the last entry that has actually been applied to the state machine, or the index of the
@@ -20,7 +20,7 @@ func (n *Node) AppliedIndex() uint64 {
 	return index
 }
 
-// WaitApplied returns when the state machine has seen everything up to an index. The index may come from [Future.Wait], from
+// WaitApplied returns when the state machine has seen everything up to `index`. The index may come from [Future.Wait], from
 // AppliedIndex on any node, or be a commit index.
 //
 // # Errors
@@ -94,7 +94,7 @@ func (n *Node) onlyInternalAfter(applied, index uint64) bool {
 	if n.raft.AppliedIndex() < index {
 		return false
 	}
-	// This ends at the first command, so a long backlog is not scanned.
+	// The loop stops at the first command, so a long backlog is not scanned.
 	for i := applied + 1; i <= index; i++ {
 		var l raft.Log
 		err := n.log.GetLog(i, &l)
@@ -141,7 +141,8 @@ func (n *Node) Barrier(ctx context.Context) error {
 	return n.WaitApplied(ctx, commit)
 }
 
-// confirmLeadership returns when a majority accepted a message of this leader and term that was sent at or after the given time.
+// confirmLeadership returns once a majority has accepted a message that this leader sent in the given term, at or after the time
+// `asked`.
 func (n *Node) confirmLeadership(ctx context.Context, term uint64, asked time.Time) error {
 	for {
 		// VerifyLeader sends heartbeats at once, and finds a newer leader.
@@ -167,7 +168,7 @@ func (n *Node) confirmLeadership(ctx context.Context, term uint64, asked time.Ti
 
 func (n *Node) barrier() raft.Future { return n.raft.Barrier(0) }
 
-// readError translates an error of await.
+// readError converts an error from `await` to the error that a read returns.
 func (n *Node) readError(err error) error {
 	if errors.Is(err, ErrTimeout) || errors.Is(err, ErrShutdown) {
 		return err

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// seedFile is the state that a directory made from a snapshot begins with. It is
-// there until Raft has a snapshot of its own.
+// seedFile holds the initial state of a data directory that was created from a snapshot. The file is kept until Raft has a snapshot
+// of its own.
 const seedFile = "seed.snap"
 
 // refoundStep is added to the index of a snapshot from which a new cluster is created. The lost cluster kept running after the
@@ -31,8 +31,8 @@ type seedRecord struct {
 	Term  uint64 `json:"term"`
 }
 
-// mark adds the seed to the list of initial members, which all of them compare. A node with another snapshot, or with none, is thus
-// detected before the cluster forms.
+// `mark` adds the seed's identity to the list of initial members, which all initial members compare. A node with another snapshot,
+// or with none, is thus detected before the cluster forms.
 func (s *seedRecord) mark(list string) string {
 	if s == nil {
 		return list
@@ -67,7 +67,7 @@ func Refound(in io.Reader, dataDir string) (info SnapshotInfo, err error) {
 	if err := f.writeSeed(dir, seed); err != nil {
 		return info, fmt.Errorf("raftstore: write the state of the new cluster: %w", err)
 	}
-	// Write the identity last; without it, the directory is not taken for a member's.
+	// Write the identity last. Without an identity, an incomplete directory cannot be mistaken for a member's.
 	rec, err := dir.newIdentity()
 	if err != nil {
 		return info, err
@@ -116,8 +116,8 @@ func (f *fsm) writeSeed(dir *dataDir, seed *seedRecord) error {
 	})
 }
 
-// plant makes the seed the first snapshot of a cluster, with the initial members as its configuration. All members do the same, so
-// they start as if each had received that snapshot. After a crash in between, it simply runs again.
+// `plant` makes the seed the first snapshot of a cluster, with the initial members as its configuration. All members do the same,
+// so they start as if each had received that snapshot. If the node crashes partway, `plant` simply runs again.
 func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.SnapshotStore) error {
 	list, err := snaps.List()
 	if err != nil {
@@ -145,7 +145,7 @@ func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.Snapshot
 	if err != nil {
 		return badSeed(n.dir.file(seedFile), err)
 	}
-	// The library reads its term here; an entry must not be older than the snapshot.
+	// The Raft library reads its current term from this key. New entries must not have an older term than the snapshot.
 	if err := n.store.SetUint64([]byte("CurrentTerm"), seed.Term); err != nil {
 		return fmt.Errorf("set the term: %w", err)
 	}
@@ -164,7 +164,7 @@ func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.Snapshot
 	return sink.Close()
 }
 
-// copySeed gives the state the header of this cluster.
+// copySeed copies the seed's state to `out`, under a snapshot header for this cluster.
 func (n *Node) copySeed(out io.Writer, r *snapshotReader, seed *seedRecord) error {
 	w, err := newSnapshotWriter(out, snapshotHeader{ClusterID: n.ClusterID(), Index: seed.Index, Term: seed.Term})
 	if err != nil {

@@ -42,7 +42,7 @@ func (n *Node) MarkAdmitted() error {
 	return n.self.update(func(r *identityRecord) { r.Admitted = true })
 }
 
-// Admitted reports whether [Node.MarkAdmitted] was called, ever.
+// Admitted reports whether [Node.MarkAdmitted] has ever been called.
 func (n *Node) Admitted() bool { return n.self.record().Admitted }
 
 // MarkRemoved records on disk that this node is no longer a member. The caller must have learned that from a leader that proved its
@@ -72,7 +72,7 @@ func (n *Node) LookUp(ctx context.Context, address string) (Peer, error) {
 	return Peer{ID: h.NodeID, Name: h.Name, ClusterID: h.ClusterID}, nil
 }
 
-// asUnreachable adds ErrPeerUnreachable to an error of a dial, unless a node answered and gave a reason for its refusal.
+// asUnreachable wraps a dial error in ErrPeerUnreachable, unless a node answered and gave a reason for its refusal.
 func asUnreachable(err error) error {
 	for _, said := range []error{ErrRemoved, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrShutdown} {
 		if errors.Is(err, said) {
@@ -85,8 +85,7 @@ func asUnreachable(err error) error {
 // helloLimit is the timeout for checking whether a member is up.
 const helloLimit = time.Second
 
-// Responding asks every member at its peer port and returns the ids of those
-// that answer in a second, this node included.
+// Responding asks every member at its peer port and returns the ids of those that answer within one second, this node included.
 func (n *Node) Responding(ctx context.Context) map[string]bool {
 	ctx, cancel := context.WithTimeout(ctx, helloLimit)
 	defer cancel()
@@ -109,13 +108,13 @@ func (n *Node) Responding(ctx context.Context) map[string]bool {
 	return up
 }
 
-// Quorum counts all voters, those that answer, and how many more the cluster could lose and still commit. The last number is negative if it
-// cannot commit now.
+// Quorum holds three counts: all voters, the voters that answer, and how many more voters the cluster could lose and still commit.
+// The last count is negative if the cluster cannot commit now.
 type Quorum struct {
 	Voters, Up, Spare int
 }
 
-// quorumOf counts the voters among members.
+// quorumOf counts the voters in `members`.
 func quorumOf(members []Member, up map[string]bool) Quorum {
 	var q Quorum
 	for _, m := range members {
@@ -130,14 +129,14 @@ func quorumOf(members []Member, up map[string]bool) Quorum {
 	return q
 }
 
-// QuorumWithout returns the quorum that would remain without one member, and whether that member answers now.
+// QuorumWithout returns the quorum that would remain without the given member, and whether that member answers now.
 func (n *Node) QuorumWithout(ctx context.Context, id string) (left Quorum, answers bool) {
 	up := n.Responding(ctx)
 	others := slices.DeleteFunc(n.Members(), func(m Member) bool { return m.ID == id })
 	return quorumOf(others, up), up[id]
 }
 
-// FindMember finds a member by its id, or by the name that the function names returns for it.
+// FindMember finds a member by its id, or by the name that the `names` function returns for it.
 //
 // # Errors
 //

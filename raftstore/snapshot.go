@@ -57,7 +57,7 @@ func newSnapshotWriter(out io.Writer, h snapshotHeader) (*snapshotWriter, error)
 	return w, w.emit(head)
 }
 
-// emit writes bytes and the sum after them.
+// `emit` writes b, followed by the running checksum.
 func (w *snapshotWriter) emit(b []byte) error {
 	w.sum = crc32.Update(w.sum, castagnoli, b)
 	b = binary.BigEndian.AppendUint32(b, w.sum)
@@ -94,7 +94,7 @@ func (w *snapshotWriter) flush() error {
 	return w.emit(chunk)
 }
 
-// finish writes the last chunk and the end.
+// `finish` writes the last chunk and the trailer.
 func (w *snapshotWriter) finish() error {
 	if err := w.flush(); err != nil {
 		return err
@@ -103,8 +103,8 @@ func (w *snapshotWriter) finish() error {
 	return w.emit(binary.BigEndian.AppendUint64(end, w.total))
 }
 
-// snapshotReader checks a snapshot and gives the state machine's stream back.
-// It returns io.EOF only after the last checksum matched and nothing follows.
+// snapshotReader verifies a snapshot and yields the state machine's stream. It returns io.EOF only after the last checksum matched
+// and nothing follows.
 type snapshotReader struct {
 	in     *bufio.Reader
 	header snapshotHeader
@@ -114,7 +114,7 @@ type snapshotReader struct {
 	space  []byte
 	err    error  // sticky; io.EOF once verified
 	at     uint64 // bytes of the input that were read
-	last   uint32 // the newest sum that matched
+	last   uint32 // the most recent checksum that matched
 }
 
 // newSnapshotReader reads and checks the header. Error: ErrBadSnapshot.
@@ -141,7 +141,7 @@ func newSnapshotReader(in io.Reader) (*snapshotReader, error) {
 	return r, r.check("header")
 }
 
-// take fills b from the input and adds it to the sum.
+// `take` fills b from the input, and adds those bytes to the running checksum.
 func (r *snapshotReader) take(b []byte) ([]byte, error) {
 	if _, err := io.ReadFull(r.in, b); err != nil {
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
@@ -154,7 +154,7 @@ func (r *snapshotReader) take(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// check compares the sum so far with the one that comes next.
+// `check` compares the running checksum with the checksum that comes next in the input.
 func (r *snapshotReader) check(part string) error {
 	want := r.sum
 	var b [4]byte
@@ -184,7 +184,7 @@ func (r *snapshotReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next reads one verified chunk, or io.EOF at the verified end.
+// `next` reads and verifies one chunk. At the end, it verifies the trailer and returns io.EOF.
 func (r *snapshotReader) next() ([]byte, error) {
 	var head [4]byte
 	if _, err := r.take(head[:]); err != nil {
@@ -211,7 +211,7 @@ func (r *snapshotReader) next() ([]byte, error) {
 	return b, nil
 }
 
-// end checks the trailer. It returns io.EOF if all is well.
+// `end` checks the trailer. It returns io.EOF if all is well.
 func (r *snapshotReader) end() error {
 	var b [8]byte
 	if _, err := r.take(b[:]); err != nil {
@@ -229,8 +229,8 @@ func (r *snapshotReader) end() error {
 	return io.EOF
 }
 
-// verified reports whether the end was reached and is good. It reads on if the
-// state machine stopped earlier; state that it did not read is an error.
+// `verified` returns nil if the snapshot was read to its end and is intact. If the state machine stopped reading early, `verified`
+// reads the rest, and returns an error if any state was left unread.
 func (r *snapshotReader) verified() error {
 	var b [1]byte
 	n, err := r.Read(b[:])

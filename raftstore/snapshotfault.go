@@ -15,14 +15,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Names in the snapshot store of the library.
+// These are the file and directory names that the Raft library's snapshot store uses.
 const (
 	snapshotsDir      = "snapshots"
 	snapshotMetaFile  = "meta.json"
 	snapshotStateFile = "state.bin"
 )
 
-// snapshotFault is a snapshot file that cannot be loaded, and why.
+// snapshotFault describes a snapshot file that cannot be loaded, and the reason.
 type snapshotFault struct {
 	path string
 	err  error
@@ -33,11 +33,11 @@ func (f *snapshotFault) Error() string {
 	return f.path + ": " + strings.TrimPrefix(f.err.Error(), ErrBadSnapshot.Error()+": ")
 }
 
-// Unwrap gives the cause to errors.Is.
+// Unwrap returns the cause, so that errors.Is can match it.
 func (f *snapshotFault) Unwrap() error { return f.err }
 
 // explainStart adds the damaged file and position to the library's error, which only says that its snapshots could not be loaded.
-// It rereads them all, which is acceptable for a node that fails to start anyway. The parameter refused says why the state machine
+// It rereads them all, which is acceptable for a node that fails to start anyway. The parameter `refused` says why the state machine
 // refused a snapshot.
 func explainStart(dataDir, clusterID string, refused, err error) error {
 	fault := findFault(filepath.Join(dataDir, snapshotsDir), clusterID)
@@ -50,7 +50,7 @@ func explainStart(dataDir, clusterID string, refused, err error) error {
 	return err
 }
 
-// findFault looks for the newest snapshot that cannot be loaded; nil if all can.
+// findFault returns an error that describes the newest snapshot that cannot be loaded, or nil if all can be loaded.
 func findFault(dir, clusterID string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -74,7 +74,7 @@ func findFault(dir, clusterID string) error {
 	return nil
 }
 
-// readSnapshotMeta gives the library's checksum of a state file.
+// readSnapshotMeta returns the checksum that the Raft library stored for a state file.
 func readSnapshotMeta(path string) (crc []byte, err error) {
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -93,7 +93,7 @@ func readSnapshotMeta(path string) (crc []byte, err error) {
 	return meta.CRC, nil
 }
 
-// checkSnapshotFile reads a state file to its end.
+// checkSnapshotFile verifies a snapshot's state file by reading it to the end.
 func checkSnapshotFile(path string, crc []byte, clusterID string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -122,7 +122,7 @@ func wrongSnapshot(of, own string) error {
 	return fmt.Errorf("%w: the snapshot belongs to cluster %q, but this node belongs to %q", ErrWrongCluster, of, own)
 }
 
-// reasonOf leaves the path out of an error of the file system.
+// reasonOf strips the path from a file system error.
 func reasonOf(err error) error {
 	var p *os.PathError
 	if errors.As(err, &p) {

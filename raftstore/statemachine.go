@@ -5,33 +5,33 @@ import "io"
 // Entry is one committed command as the state machine sees it. The envelope
 // is already checked and stripped.
 type Entry struct {
-	// Index is the position in the Raft log. It rises, with gaps: entries that
-	// belong to Raft itself are not shown.
+	// Index is the entry's position in the Raft log. Indexes increase but may have gaps, because Raft's internal entries are not
+	// passed on.
 	Index uint64
 	// Term is the Raft term in which the entry was proposed.
 	Term uint64
-	// Type says which command Payload is. Zero is never used.
+	// Type identifies the kind of command in Payload. Zero is never used.
 	Type uint32
 	// Payload is the command, at most [MaxRarePayload] bytes. It must not be changed, and must be copied if it is kept after
 	// ApplyBatch returns.
 	Payload []byte
 }
 
-// StateMachine is what the log is applied to. ApplyBatch, Snapshot and Restore
-// are called from one goroutine at a time; only [View.Write] runs beside them.
+// StateMachine is what the log is applied to. ApplyBatch, Snapshot and Restore are called from one goroutine at a time; only
+// [View.Write] runs concurrently with them.
 type StateMachine interface {
 	// ApplyBatch applies entries in order and returns one result for each,
 	// which [Future.Wait] hands to the proposer on the leader.
 	//
 	// # Consistency
 	//
-	// It is deterministic: the same entries give the same state and the same
-	// results on every node. No clock, no randomness, no map order, no I/O.
+	// It must be deterministic: the same entries give the same state and the same results on every node. It must not depend on a
+	// clock, randomness, map iteration order or I/O.
 	//
 	// # Errors
 	//
-	// A command that cannot be carried out is a result, never a panic. An error return halts the node: it is for an unknown command
-	// type or a broken invariant, where continuing would make this copy differ from the others.
+	// A command that cannot be carried out must produce a result, never a panic. An error return halts the node: it is for an
+	// unknown command type or a broken invariant, where continuing would make this copy differ from the others.
 	ApplyBatch(entries []Entry) ([]any, error)
 
 	// Snapshot captures an immutable view of the state.
@@ -44,16 +44,15 @@ type StateMachine interface {
 	//
 	// # Errors
 	//
-	// An error skips this snapshot; the log is kept and the next one is tried.
+	// If Snapshot returns an error, this snapshot is skipped. The log is kept, and Raft tries again later.
 	Snapshot() (View, error)
 
-	// Restore replaces the state by the one in the stream, which is what an
-	// earlier [View.Write] produced.
+	// Restore replaces the state with the one in r, which holds the output of an earlier [View.Write].
 	//
 	// # Consistency
 	//
-	// It builds the new state aside and swaps it in last, after r returned io.EOF. The reader r returns a different error if the
-	// stream is cut short or damaged.
+	// It builds the new state separately, and swaps it in only after r has returned io.EOF. The reader r returns a different error
+	// if the stream is cut short or damaged.
 	//
 	// # Errors
 	//
@@ -64,12 +63,11 @@ type StateMachine interface {
 // Versioned is a state machine that knows the committed cluster version. The node stores the highest version on disk, and reports
 // it to its peers.
 type Versioned interface {
-	// ClusterVersion is the version as of the entries applied so far. It never
-	// falls.
+	// ClusterVersion returns the version as of the entries applied so far. The version never decreases.
 	ClusterVersion() uint32
 }
 
-// View is an immutable picture of the state, taken by [StateMachine.Snapshot].
+// View is an immutable view of the state, taken by [StateMachine.Snapshot].
 type View interface {
 	// Write streams the view. It runs concurrently with ApplyBatch. The bytes
 	// are the state machine's own format; header and checksum are added around

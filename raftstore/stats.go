@@ -19,13 +19,13 @@ type Stats struct {
 	AppliedIndex uint64
 	// SnapshotIndex is the index of the newest snapshot, zero if there is none.
 	SnapshotIndex uint64
-	// SinceContact is the time since the leader was last heard of; zero on the
-	// leader, negative if never.
+	// SinceContact is the time since this node last heard from the leader. It is zero on the leader, and negative if there has been
+	// no contact.
 	SinceContact time.Duration
-	// Pending and PendingBytes are the undecided proposals of this node.
+	// Pending and PendingBytes are the number and the total size of this node's undecided proposals.
 	Pending      int
 	PendingBytes int64
-	// Halted says that the node applies nothing any more.
+	// Halted is set if the node has stopped applying entries.
 	Halted bool
 }
 

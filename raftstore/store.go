@@ -18,7 +18,7 @@ type Store struct {
 	fsm *fsm
 }
 
-// OpenStore opens a node over the coordinator and the keyed state.
+// OpenStore opens a node whose state machine consists of the coordinator and the keyed state.
 func OpenStore(ctx context.Context, cfg Config) (*Store, error) {
 	f := newFSM()
 	if err := register(cfg.Metrics, append(f.metrics.Collectors(), stateCollector{f})...); err != nil {
@@ -31,10 +31,10 @@ func OpenStore(ctx context.Context, cfg Config) (*Store, error) {
 	return &Store{Node: n, fsm: f}, nil
 }
 
-// Pending is a command on its way into the log.
+// Pending is a proposed command whose outcome may not be known yet.
 type Pending struct{ future Future }
 
-// ShowAt sets the clock for the metrics of state, which leave out expired entries.
+// ShowAt sets the clock that the state metrics use to exclude expired entries.
 func (s *Store) ShowAt(now func() time.Time) { s.fsm.clock.Store(&now) }
 
 // Submit proposes a marshalled internalv1.Command. The order of calls is the
@@ -76,11 +76,12 @@ func (s *Store) ClusterVersion() uint32 { return s.fsm.ClusterVersion() }
 // Versions returns the cluster versions that this node supports.
 func (s *Store) Versions() coordinator.Versions { return s.cfg.Versions }
 
-// Read runs fn on this node's state while no entry is applied. fn must be short and keep nothing. The state may lag behind the
-// leader's; see [Node.WaitApplied] and [Node.Barrier].
+// Read runs fn on this node's state while no entry is applied. fn must return quickly, and must not retain its arguments. The state
+// may lag behind the leader's; see [Node.WaitApplied] and [Node.Barrier].
 func (s *Store) Read(fn func(view *coordinator.View, k *keyed.Store)) { s.fsm.read(fn) }
 
-// Watch returns a channel that receives a value after each change of a job, or of any job if the id is empty. Flushes do not count as changes.
+// Watch returns a channel that receives a value after each change of the given job, or of any job if jobID is empty. Flushes do not
+// count as changes.
 func (s *Store) Watch(jobID string) (changes <-chan struct{}, cancel func()) {
 	return s.fsm.hub.watch(jobID)
 }

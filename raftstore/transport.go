@@ -49,21 +49,19 @@ func (s dialOnly) Close() error {
 	return nil
 }
 
-// transport wraps Raft's network transport in eight ways.
+// `transport` wraps Raft's network transport, and changes its behavior in eight ways.
 //
-// It drops the heartbeat handler: the library would call it beside the main
-// loop, and then a term can change while entries are written (hashicorp/raft
-// issue 695). Heartbeats wait behind the disk instead.
+// It drops the heartbeat handler: the library would call it concurrently with the main loop, and then a term can change while
+// entries are written (hashicorp/raft issue 695). Heartbeats wait for disk writes instead.
 //
-// It puts the id of the target into the address, since dialing sees nothing
-// else, so that the handshake names the node that is meant. The pool of
-// connections is keyed by that address, hence also by id.
+// It embeds the target's id in the address, because the address is all that dialing receives. The handshake can then name the
+// intended node. The connection pool is keyed by that address, and hence also by id.
 //
 // It notes when answered heartbeats were sent, for linearizable reads.
 //
-// It keeps pipelines from deadlocking; see pipeline.
+// It keeps pipelines from deadlocking; see the `pipeline` type.
 //
-// It keeps a message from committing entries beyond those that it proves to match; see boundCommit.
+// It keeps a message from committing entries that the message does not prove to match the leader's log; see boundCommit.
 //
 // It lets no message get so large that heartbeats wait for it; see boundEntries.
 //
@@ -76,17 +74,17 @@ type transport struct {
 	open func(raft.StreamLayer) *raft.NetworkTransport
 	port *peerPort
 	acks *ackClock
-	// quiet is the time between two heartbeats to an agent.
+	// `quiet` is the time between two heartbeats to an agent.
 	quiet time.Duration
-	// resting is the time between two heartbeats to a voter while the cluster is at rest; see restingBeat.
+	// `resting` is the time between two heartbeats to a voter while the cluster is at rest; see restingBeat.
 	resting time.Duration
 	lull    *lull
-	// epoch is the start of the intervals of holdBeat.
+	// `epoch` is the time from which holdBeat counts its intervals.
 	epoch time.Time
 
 	mu     sync.Mutex
 	out    map[raft.ServerID]*raft.NetworkTransport // nil once closed
-	beaten map[raft.ServerID]time.Time              // when a member was sent the newest heartbeat
+	beaten map[raft.ServerID]time.Time              // when each member was last sent a heartbeat
 }
 
 var (
@@ -116,7 +114,7 @@ func newTransport(port *peerPort, cfg Config, lull *lull) *transport {
 	return t
 }
 
-// to returns the transport for messages to one member.
+// `to` returns the transport for messages to one member.
 func (t *transport) to(id raft.ServerID) *raft.NetworkTransport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -131,7 +129,7 @@ func (t *transport) to(id raft.ServerID) *raft.NetworkTransport {
 	return out
 }
 
-// forget closes the transports of nodes that are not listed.
+// `forget` closes the transports of nodes that are not in `listed`.
 func (t *transport) forget(listed map[string]bool) {
 	t.acks.forget(listed)
 	t.mu.Lock()
@@ -145,7 +143,7 @@ func (t *transport) forget(listed map[string]bool) {
 	}
 }
 
-// each calls f with the id of every node for which the transport holds resources.
+// `each` calls f with the id of every node for which the transport holds resources.
 func (t *transport) each(f func(id string)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,7 +157,7 @@ func closeTransport(out *raft.NetworkTransport) {
 	out.CloseStreams()
 }
 
-// skipBeat reports whether a message is a heartbeat to an agent that was sent one lately. The library sends all followers a
+// skipBeat reports whether a message is a heartbeat to an agent that was recently sent another. The library sends all followers a
 // heartbeat ten times in a heartbeat timeout, and one more for each linearizable read. Nothing depends on an agent's answer.
 func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	if !isHeartbeat(args) || !t.port.book.isAgent(string(id)) {
@@ -193,7 +191,7 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
 }
 
-// joinTarget makes the address that raftStream.Dial takes apart.
+// joinTarget combines a node's id and address into one address, which raftStream.Dial splits again.
 func joinTarget(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(id) + "@" + addr
 }
@@ -226,12 +224,10 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	return newPipeline(p, repeat, t.lull), nil
 }
 
-// boundCommit keeps the commit index of a message at the last entry that the
-// message shows to match (the Raft paper, figure 2: the index of the last new
-// entry). The library's follower bounds it by the end of its own log instead. A
-// leader that was replaced has uncommitted entries at that end; a message that
-// matches before them, sent while the new leader's commit index had moved past
-// them, would make it apply entries that were never committed.
+// boundCommit limits a message's commit index to the last entry that the message proves to match (the Raft paper, figure 2: the
+// index of the last new entry). The library's follower limits it to the end of its own log instead. That is unsafe for a former
+// leader, whose log ends in uncommitted entries. If a message matches before those entries while the new leader's commit index is
+// past them, the former leader would apply entries that were never committed.
 func boundCommit(args *raft.AppendEntriesRequest) {
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 }

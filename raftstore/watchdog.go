@@ -8,7 +8,7 @@ import (
 // watchdogTicks is how many ticks make up the deadline.
 const watchdogTicks = 10
 
-// watchdog reports operations that do not return. It counts its own ticks instead of reading a clock, so that a process that was
+// `watchdog` reports operations that do not return. It counts its own ticks instead of reading a clock, so that a process that was
 // paused (SIGSTOP, a suspended machine) is not mistaken for one with a hung disk.
 type watchdog struct {
 	onExpire func(op string)
@@ -47,7 +47,7 @@ func (w *watchdog) run(tick time.Duration) {
 	}
 }
 
-// tick ages all operations and returns the name of one that is too old.
+// `tick` ages all operations and returns the name of one that is too old.
 func (w *watchdog) tick() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -50,13 +50,13 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// isOut reports whether this agent is not a member, or may have been removed.
+// isOut reports whether this agent is not a member, or may have been removed from the cluster.
 func (s *Server) isOut() bool {
 	since := s.leaderless.Load()
 	return s.node.Membership() != raftstore.IsMember || since != nil && time.Since(*since) > leaderlessDoubt
 }
 
-// join asks the known nodes in turn, and describes the failures if none accepts.
+// `join` asks each known node in turn to add this agent. If none accepts, it returns a description of the failures.
 func (s *Server) join(ctx context.Context) string {
 	addresses := slices.Clone(s.cfg.JoinAddresses)
 	for _, m := range s.node.Members() {
@@ -75,7 +75,7 @@ func (s *Server) join(ctx context.Context) string {
 	return strings.Join(tried, "; ")
 }
 
-// Leave removes this agent from its cluster, so that its place is free at once and its log need not be kept.
+// Leave removes this agent from its cluster, so that its membership is freed at once and the log need not be kept for it.
 func (s *Server) Leave(ctx context.Context) {
 	s.stopJoining()
 	if s.node.Membership() != raftstore.IsMember {

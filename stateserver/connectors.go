@@ -12,13 +12,13 @@ import (
 // Connectors returns the sources and sinks of this node.
 func (s *Server) Connectors() *connector.Table { return s.cfg.Connectors }
 
-// MayUse returns a gRPC status unless the named job may use these places, and the secrets that these properties refer to. ctx is the context
-// of a program's stream.
+// MayUse returns a gRPC error unless the named job may use the given locations, and the secrets that the properties refer to. ctx
+// is the context of a program's stream.
 func (s *Server) MayUse(ctx context.Context, job string, properties map[string]string, places ...connector.Place) error {
 	return failure.Status(access.RequireNeeds(ctx, job, connector.Needs{Secrets: s.cfg.Connectors.Env.Secrets.Named(properties), Places: places}))
 }
 
-// Source opens a source for the named job, if the job may use its secrets and places.
+// Source opens a source for the named job, if the job may use the source's secrets and locations.
 func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error) {
 	table := s.cfg.Connectors
 	places, err := table.CheckSource(spec)

@@ -31,10 +31,10 @@ const (
 // diskWatch keeps the files of jobs from taking the space that the Raft log needs.
 type diskWatch struct {
 	guard *diskspace.Guard
-	// backends and copies are nil if the node has no backends.
+	// `backends` and `copies` are nil if the node has no backends.
 	backends *backend.Set
 	copies   *filestore.Store
-	// usage is the newest measurement, nil before the first.
+	// `usage` is the newest measurement, or nil before the first one.
 	usage atomic.Pointer[diskspace.Usage]
 
 	warned   string // the job that the last warning named
@@ -130,7 +130,7 @@ func (s *Server) warnOfDisk(u diskspace.Usage) {
 		"job", u.Largest, "job_name", s.jobName(u.Largest), "job_bytes", u.ByJob[u.Largest], "used_bytes", u.Used, "allowed_bytes", u.Allowance)
 }
 
-// suspendForDisk suspends the job that a measurement names. If that fails, the next measurement names it again.
+// suspendForDisk suspends the job that the measurement u identifies. If that fails, the next measurement identifies the job again.
 func (s *Server) suspendForDisk(ctx context.Context, u diskspace.Usage) {
 	if u.Suspend == "" {
 		return

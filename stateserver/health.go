@@ -14,18 +14,18 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// progress holds the leader's applied index from its answers to this host's last two reports.
+// `progress` holds the applied indexes that the leader returned for this host's last two reports.
 type progress struct {
 	mu sync.Mutex
-	// leader is the node that sent the indexes. They are reset when the leader changes.
+	// `leader` is the node that sent the indexes. They are reset when the leader changes.
 	leader string
 	// reports counts them.
 	reports int
-	// The fields before and last are indexes that the leader had applied.
+	// `before` and `last` are the older and the newer of the leader's applied indexes.
 	before, last uint64
 }
 
-// told records a leader's applied index.
+// `told` records an applied index that a leader has reported.
 func (p *progress) told(leader string, applied uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -36,8 +36,8 @@ func (p *progress) told(leader string, applied uint64) {
 	p.before, p.last = p.last, applied
 }
 
-// goal returns the index that a node must have applied to count as caught up. That is the leader's index one report ago, so that a
-// follower which lags by milliseconds does not flap.
+// `goal` returns the index that a node must have applied to count as caught up. That is the leader's index one report ago, so that
+// a follower which lags by milliseconds does not flap.
 func (p *progress) goal(leader string) (index uint64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -47,7 +47,7 @@ func (p *progress) goal(leader string) (index uint64, ok bool) {
 	return p.before, true
 }
 
-// silence returns how long this node has been without a leader, or false if it knows one.
+// `silence` returns how long this node has been without a leader. It returns false if the node knows a leader.
 func (s *Server) silence() (time.Duration, bool) {
 	since := s.leaderless.Load()
 	if since == nil {
@@ -64,8 +64,7 @@ func (s *Server) Alive() error {
 	return nil
 }
 
-// startPatience is how long a node that has just started may take to find a leader that is
-// there.
+// startPatience is how long a node that has just started may take to find an existing leader.
 const startPatience = 5 * time.Second
 
 // AwaitsOthers reports whether this node has been without a leader since it started, for so long that the other nodes are probably
@@ -126,7 +125,7 @@ func cutOffError() *holdfastv1.Error {
 	return e
 }
 
-// watchHealth answers SERVING while a leader is known.
+// watchHealth keeps the gRPC health status at SERVING while a leader is known.
 func (s *Server) watchHealth(ctx context.Context) {
 	changes, stop := s.node.LeaderChanges()
 	defer stop()
@@ -137,7 +136,7 @@ func (s *Server) watchHealth(ctx context.Context) {
 			s.leaderless.Store(nil)
 			s.led.Store(true)
 		} else {
-			now := time.Now() // with its monotonic reading: wall time may jump
+			now := time.Now() // keep the monotonic reading, because wall time may jump
 			s.leaderless.CompareAndSwap(nil, &now)
 		}
 		s.health.SetServingStatus("", st)

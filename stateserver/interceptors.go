@@ -20,24 +20,25 @@ import (
 
 // Limits on the resources that a client of the public port can use before it has sent a valid request.
 const (
-	// maxConnStreams limits the streams of one connection; further streams wait. No client of this project opens more than one.
+	// maxConnStreams limits the streams of one connection; further streams wait. No Holdfast client opens more than one.
 	maxConnStreams = 1024
 	// maxHeaderBytes bounds the headers of a call.
 	maxHeaderBytes = 64 << 10
 	// connectTimeout bounds the handshake of a connection.
 	connectTimeout = 10 * time.Second
-	// pingAfter and pingTimeout find connections whose other end is gone.
+	// pingAfter and pingTimeout detect connections whose other end is gone.
 	pingAfter, pingTimeout = 30 * time.Second, 10 * time.Second
-	// leastPing is how often a client may ping.
+	// leastPing is the minimum interval between a client's pings.
 	leastPing = 5 * time.Second
-	// maxAnswerBytes is for the answers of the simple mode. It has room for a value of state of 16 MiB, in addition to a full
+	// maxAnswerBytes limits the size of answers in the simple mode. It has room for a 16 MiB state value in addition to a full
 	// message.
 	maxAnswerBytes = 16<<20 + link.MaxMessageBytes
-	// maxSendBytes is for the calls of the simple mode. All other messages keep within link.MaxMessageBytes.
+	// maxSendBytes limits the size of the calls that are sent in the simple mode. All other messages stay within
+	// link.MaxMessageBytes.
 	maxSendBytes = 64 << 20
 )
 
-// guard returns the server options that keep bad input at the public port from harming the rest of the node.
+// `guard` returns the server options that keep bad input at the public port from harming the rest of the node.
 func (s *Server) guard(port *intake.Port) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(link.MaxMessageBytes), grpc.MaxConcurrentStreams(maxConnStreams),

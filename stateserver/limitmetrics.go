@@ -35,7 +35,7 @@ func (c limitsCollector) Collect(ch chan<- prometheus.Metric) {
 	if b := c.s.cfg.Memory; b != nil {
 		gauge(budgetDesc, float64(b.Limit()))
 		gauge(neededDesc, float64(b.Needed()))
-		byName := map[budget.Holding]int64{} // the generations of a job have one name
+		byName := map[budget.Holding]int64{} // all generations of a job share one name
 		for _, h := range b.Holdings() {
 			byName[budget.Holding{Job: c.s.jobName(h.Job), Use: h.Use}] += h.Bytes
 		}

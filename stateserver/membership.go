@@ -23,7 +23,7 @@ const (
 	leaderlessDoubt = time.Second
 )
 
-// unfit returns why this node cannot serve workers now, or nil if it can.
+// `unfit` returns the reason why this node cannot serve workers now, or nil if it can.
 func (s *Server) unfit() *holdfastv1.Error {
 	if e := s.node.NotMember(); e != nil {
 		return e
@@ -45,7 +45,7 @@ func (s *Server) membersOnly(ctx context.Context, req any, info *grpc.UnaryServe
 	return handler(ctx, req)
 }
 
-// watchMembership detects that this node was removed, and logs that once. Its streams notice the removal by themselves.
+// watchMembership detects that this node was removed, and logs that once. The node's streams notice the removal by themselves.
 func (s *Server) watchMembership(ctx context.Context) {
 	changes, stop := s.node.LeaderChanges()
 	defer stop()
@@ -78,17 +78,17 @@ func (s *Server) watchMembership(ctx context.Context) {
 	}
 }
 
-// doubtsMembership reports whether a former member may have been removed: its own configuration lacks it, or no leader has
-// contacted it recently.
+// doubtsMembership reports whether this node, which once was a member, may have been removed: the node is missing from its own Raft
+// configuration, or no leader has contacted it recently.
 func (s *Server) doubtsMembership() bool {
 	if !s.admitted() {
-		return false // AddNode may be under way, or have ended half way
+		return false // AddNode may be in progress, or may have stopped halfway
 	}
 	since := s.leaderless.Load()
 	return !s.listed() || since != nil && time.Since(*since) > leaderlessDoubt
 }
 
-// admitted reports whether the log has ever had a record of this node. The deletion of that record may be the last entry that a
+// `admitted` reports whether the log has ever had a record of this node. The deletion of that record may be the last entry that a
 // removed node receives.
 func (s *Server) admitted() bool {
 	if s.node.Admitted() {
@@ -105,7 +105,7 @@ func (s *Server) admitted() bool {
 	return true
 }
 
-// listed reports whether this node is in the configuration that it knows.
+// `listed` reports whether this node appears in its own copy of the Raft configuration.
 func (s *Server) listed() bool {
 	for _, m := range s.node.Members() {
 		if m.ID == s.node.ID() {

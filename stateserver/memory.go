@@ -18,21 +18,21 @@ import (
 const (
 	// memoryEvery is the minimum interval for measuring the state in the log. Measuring takes at most 1/measureShare of the time.
 	memoryEvery, measureShare = 100 * time.Millisecond, 200
-	// suspendWait bounds the proposal that suspends a job.
+	// suspendWait is the timeout of the proposal that suspends a job.
 	suspendWait = 10 * time.Second
 )
 
-// memoryWatch keeps a node within its memory budget: it accounts for the state in the log, warns when the budget is nearly used up, and
-// suspends the jobs that do not fit. Whatever else holds memory keeps its own account.
+// memoryWatch keeps a node within its memory budget: it accounts for the state in the log, warns when the budget is nearly used up,
+// and suspends the jobs that do not fit. Other users of memory keep their own accounts.
 type memoryWatch struct {
-	// inLog has an account for each job on the memory backend, as of the log index in the field measured.
+	// inLog holds an account for each job on the memory backend. The accounts are current as of the log index `measured`.
 	inLog    map[string]*budget.Account
 	measured uint64
-	// warning is set while the budget is nearly used up.
+	// `warning` is set while the budget is nearly used up.
 	warning atomic.Pointer[internalv1.MemoryWarning]
 }
 
-// watchMemory runs until ctx ends.
+// watchMemory keeps this node within its memory budget until ctx ends.
 func (s *Server) watchMemory(ctx context.Context) {
 	if s.cfg.Memory == nil {
 		return
@@ -48,7 +48,7 @@ func (s *Server) watchMemory(ctx context.Context) {
 		for _, e := range s.cfg.Memory.Excesses() {
 			s.suspend(ctx, e)
 		}
-		// Only jobs make memory grow, so a node without any waits for the next one.
+		// Only jobs make memory grow, so a node without jobs waits until one is submitted.
 		var submitted <-chan struct{}
 		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 			if view.AtRest() && s.memory.warning.Load() == nil {
@@ -65,7 +65,7 @@ func (s *Server) watchMemory(ctx context.Context) {
 	}
 }
 
-// measureLog brings the accounts of the state in the log up to date.
+// measureLog updates the memory accounts for the state that is kept in the log.
 func (s *Server) measureLog() {
 	w, applied := &s.memory, s.node.AppliedIndex()
 	if applied == w.measured {
@@ -97,8 +97,8 @@ func (s *Server) measureLog() {
 	}
 }
 
-// warnOfMemory names the job that uses the most memory while the budget is nearly used up. It logs that once, and reports it to the
-// leader for `holdfast describe`.
+// warnOfMemory warns when the budget is nearly used up, naming the job that uses the most memory. It logs the warning once, and
+// reports it to the leader for `holdfast describe`.
 func (s *Server) warnOfMemory() {
 	b := s.cfg.Memory
 	if !b.Tight() {
@@ -118,14 +118,15 @@ func (s *Server) jobName(id string) (name string) {
 	return name
 }
 
-// suspend suspends a job that does not fit. It tries until the job no longer runs, since the attempt that the command names may end first.
+// suspend suspends a job that exceeds the memory budget. It retries until the job no longer runs, because the attempt named in the
+// command may end before the command is applied.
 func (s *Server) suspend(ctx context.Context, e *budget.Excess) {
 	s.log.Warn("a job does not fit into the memory budget of this node and is suspended",
 		"job", e.Job, "job_name", s.jobName(e.Job), "use", e.Use, "job_bytes", e.Bytes, "budget_bytes", e.Limit)
 	for ctx.Err() == nil {
 		var c *internalv1.Command
 		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-			if view.Has(feature.MemorySuspension) { // before this feature, only a refused flush of state on hosts suspends a job
+			if view.Has(feature.MemorySuspension) { // without this feature, a job is suspended only when a flush of its state on a host is refused
 				c = driver.Suspension(view, e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
 			}
 		})

@@ -28,8 +28,8 @@ type metrics struct {
 	all      []prometheus.Collector
 }
 
-// frameCounters count frames of one direction, by the number of their field in
-// the message's oneof, so that a frame costs no look-up by label.
+// frameCounters counts the frames of one direction. The counters are indexed by field number in the message's oneof, which avoids a
+// label lookup for each frame.
 type frameCounters struct {
 	kind   protoreflect.OneofDescriptor
 	frames []prometheus.Counter
@@ -50,7 +50,7 @@ func newFrameCounters(kind protoreflect.OneofDescriptor, frames, bytes *promethe
 	return c
 }
 
-// count records a message and its size on the wire. A message of an unknown kind is not counted; it ends its stream.
+// count records a message and its size on the wire. A message of an unknown kind is not counted; such a message ends its stream.
 func (c frameCounters) count(m protoreflect.ProtoMessage, bytes int) {
 	f := m.ProtoReflect().WhichOneof(c.kind)
 	if f == nil {
@@ -167,11 +167,12 @@ func (c serverCollector) collectSources(ch chan<- prometheus.Metric) {
 // statsHandler counts gRPC's events on the client port. gRPC reports the size of each message, so nothing is measured twice.
 type statsHandler struct {
 	m *metrics
-	// methods has the names of the known methods. Labels for arbitrary names from callers would be unbounded.
+	// `methods` holds the names of the known methods. Using arbitrary names from callers would create an unbounded number of
+	// labels.
 	methods map[string]string
 }
 
-// received counts a message that a client has sent.
+// `received` counts a message that a client has sent.
 func (m *metrics) received(message proto.Message, size int) {
 	if frame, ok := message.(*holdfastv1.OperatorMessage); ok {
 		m.up.count(frame, size)

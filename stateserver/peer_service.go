@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// peerService serves the other nodes. link.PeerService answers the calls about the log, and this type answers those about other
-// packages.
+// peerService serves the other nodes. link.PeerService answers the calls about the log, and this type answers the calls that
+// involve other packages.
 type peerService struct {
 	link.PeerService
 	s *Server
@@ -36,12 +36,12 @@ func (p *peerService) Join(ctx context.Context, r *internalv1.JoinRequest) (*int
 	return &internalv1.JoinResponse{}, nil
 }
 
-// AddAgent implements internalv1.PeerServiceServer, on the leader.
+// AddAgent implements internalv1.PeerServiceServer. It runs on the leader.
 func (p *peerService) AddAgent(ctx context.Context, r *internalv1.AddAgentRequest) (*internalv1.AddAgentResponse, error) {
 	return &internalv1.AddAgentResponse{}, p.s.admin.AddAgent(ctx, r.Agent)
 }
 
-// RemoveAgent implements internalv1.PeerServiceServer, on the leader.
+// RemoveAgent implements internalv1.PeerServiceServer. It runs on the leader.
 func (p *peerService) RemoveAgent(ctx context.Context, r *internalv1.RemoveAgentRequest) (*internalv1.RemoveAgentResponse, error) {
 	return &internalv1.RemoveAgentResponse{}, p.s.admin.RemoveAgent(ctx, r.NodeId)
 }

@@ -26,13 +26,14 @@ func (s *Server) Local() grpc.ClientConnInterface { return s.localConn }
 // Access returns the guard that authorizes the callers of this node.
 func (s *Server) Access() *access.Guard { return s.access }
 
-// Memory returns the budget of this node, nil if it has none.
+// Memory returns this node's memory budget, or nil if it has none.
 func (s *Server) Memory() *budget.Budget { return s.cfg.Memory }
 
 // Gate returns the gate that limits this node's memory for requests.
 func (s *Server) Gate() *intake.Gate { return s.gate }
 
-// ScreenREST returns an error unless the caller of a REST request is known. It counts a refusal as the services count theirs.
+// ScreenREST returns an error unless the caller of a REST request is known. Refusals are counted in the same way as those of the
+// gRPC services.
 func (s *Server) ScreenREST(ctx context.Context, c access.Credentials) error {
 	_, err := s.access.Identify(ctx, c)
 	if err != nil {
@@ -75,7 +76,7 @@ func (s *Server) makePorts() (err error) {
 	return nil
 }
 
-// newPublic creates a server for clients. It forwards the calls that only the leader may answer.
+// newPublic creates a server for clients. The server forwards the calls that only the leader may answer.
 func (s *Server) newPublic(port *intake.Port, credentials func(context.Context) access.Credentials, opts ...grpc.ServerOption) *grpc.Server {
 	opts = slices.Concat(opts, s.guard(port), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials))
 	server := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(maxSendBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),

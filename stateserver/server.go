@@ -45,7 +45,7 @@ type Config struct {
 	ClientAddress string
 	// Credentials secure the client port. If nil, the port has no TLS.
 	Credentials credentials.TransportCredentials
-	// ClientCertificates is set if that port has CAs for client certificates.
+	// ClientCertificates is set if the client port has CAs for client certificates.
 	ClientCertificates bool
 	// Access configures the other ways in which callers authenticate.
 	Access config.Access
@@ -55,13 +55,13 @@ type Config struct {
 	HeartbeatInterval, SessionTimeout time.Duration
 	// ReconnectGrace is how long a process may take to reconnect after its stream breaks.
 	ReconnectGrace time.Duration
-	// TakeOverTimeout and StandByTime are as in driver.Config.
+	// TakeOverTimeout and StandByTime have the same meaning as in driver.Config.
 	TakeOverTimeout, StandByTime time.Duration
-	// ScaleUpDelay and ScaleDownDelay are ScaleUp and ScaleDown of driver.Config.
+	// ScaleUpDelay and ScaleDownDelay correspond to ScaleUp and ScaleDown in driver.Config.
 	ScaleUpDelay, ScaleDownDelay time.Duration
-	// AgentTimeout is as in driver.Config.
+	// AgentTimeout has the same meaning as in driver.Config.
 	AgentTimeout time.Duration
-	// JoinAddresses are the peer addresses of the members that an agent asks to join.
+	// JoinAddresses lists the peer addresses of the members that an agent contacts to join the cluster.
 	JoinAddresses []string
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
@@ -75,14 +75,14 @@ type Config struct {
 	Storages *storage.Registry
 	// MetricsAddress is the advertised address of the metrics port, or empty if there is none.
 	MetricsAddress string
-	// Metrics is the registry of the node's metrics. If nil, they are counted but not exported.
+	// Metrics is the registry of the node's metrics. If nil, the metrics are counted but not exported.
 	Metrics prometheus.Registerer
 	// Tracing configures the export of traces. Without an endpoint, tracing is off.
 	Tracing config.Tracing
-	// Backends has the state backends other than memory. It may be nil.
+	// Backends holds the state backends other than memory. It may be nil.
 	Backends *backend.Registry
-	// StateDir is where the backends keep working state on the node's disk, in one directory each. It must not be shared, because
-	// it is removed at startup. StateCacheBytes limits the memory of each backend; 0 means no limit.
+	// StateDir is where the backends keep working state on the node's disk, one subdirectory per backend. StateDir must not be
+	// shared, because it is removed at startup. StateCacheBytes limits the memory of each backend; 0 means no limit.
 	StateDir        string
 	StateCacheBytes int64
 	// StateDiskBytes limits the size of the files in StateDir. If 0, only the reserve for the Raft log limits them.
@@ -91,8 +91,8 @@ type Config struct {
 	NoStandbyCopies bool
 	// Memory is the budget that all jobs on this node share. If nil, there is no limit.
 	Memory *budget.Budget
-	// SpoolBytes is how much a subtask may emit after the newest completed checkpoint before the host delays its responses. 0 means
-	// 64 MiB.
+	// SpoolBytes is how many bytes a subtask may emit after the newest completed checkpoint before the host delays its responses. 0
+	// means 64 MiB.
 	SpoolBytes int64
 	// BacklogBytes is how much output may wait in one sink; 0 means no limit.
 	BacklogBytes uint64
@@ -105,7 +105,7 @@ type Config struct {
 	Publish output.PublishFunc
 	// StateOption returns the backend options from the node's configuration.
 	StateOption func(key string) string
-	// Clock is read once, as the wall clock. Default: time.Now.
+	// Clock supplies the wall-clock time. It is called only once, at startup. The default is time.Now.
 	Clock  func() time.Time
 	Logger *slog.Logger
 }
@@ -115,20 +115,20 @@ type Server struct {
 	cfg  Config
 	node *link.Node
 	log  *slog.Logger
-	// incarnation is a random id of this process. When another one registers, the state in this process's memory is known to be
-	// lost.
+	// `incarnation` is a random ID of this process. When another incarnation registers, the state in this process's memory is known
+	// to be lost.
 	incarnation string
 
-	// sessions holds the operator streams of this node. The service in the field operators serves them.
+	// `sessions` holds the operator streams of this node. `operators` is the service that serves them.
 	sessions  *stream.Sessions
 	operators *stream.Service
-	// directories are the jobs' directories in checkpoint storage, and states are the backends' working states on hosts.
+	// `directories` manages the jobs' directories in checkpoint storage. `states` manages the backends' working state on hosts.
 	directories *jobfiles.Directories
 	states      *hosting.States
-	// The spools keep output until a checkpoint covers it, and the publishers then write it to Kafka.
+	// `spools` keeps output until a checkpoint covers it. `publishers` then writes that output to Kafka.
 	spools     *output.Spools
 	publishers *output.Publishers
-	// exchange moves records between subtasks.
+	// `exchange` moves records between subtasks.
 	exchange *exchange.Exchange
 	lead     *leader.Leadership
 	exporter *leader.Exporter
@@ -141,29 +141,30 @@ type Server struct {
 	progress progress
 	memory   memoryWatch
 	disk     diskWatch
-	// tracer is nil if tracing is off.
+	// `tracer` is nil if tracing is off.
 	tracer *tracing.Tracer
 
-	// The server local offers the same services as the public one, over localConn.
+	// `local` offers the same services as `public`, over localConn.
 	public, internal, local *grpc.Server
 	localConn               *access.Local
 	gate                    *intake.Gate
 	health                  *health.Server
 	ctx                     context.Context
 	cancel                  context.CancelFunc
-	// stopJoining ends keepJoined, for an agent that leaves.
+	// stopJoining ends keepJoined when an agent leaves the cluster.
 	stopJoining context.CancelFunc
-	// leaderless is the time since which this node has had no leader, or nil while it has one.
+	// `leaderless` is the time since which this node has had no leader, or nil while it has one.
 	leaderless atomic.Pointer[time.Time]
-	// led is set once the node has known a leader.
+	// `led` is set once the node has known a leader.
 	led atomic.Bool
-	// streams counts the open client streams.
+	// `streams` counts the open client streams.
 	streams atomic.Int64
 	// caughtUp is closed once this node has caught up with a leader since it started.
 	caughtUp chan struct{}
 }
 
-// New builds a server over a store; Serve starts it. New fails if metrics cannot be registered or StateDir cannot be used.
+// New creates a server that uses the given store. Call Serve to start the server. New fails if metrics cannot be registered or
+// StateDir cannot be used.
 func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{
@@ -235,7 +236,7 @@ func (s *Server) registerMetrics() error {
 	return nil
 }
 
-// Serve answers clients on the listeners and other nodes on the peer port until Close.
+// Serve answers clients on the given listeners, and other nodes on the peer port, until Close is called.
 func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(s.node.Forward)
 	s.node.Go(s.node.ForgetStrangers)
@@ -279,11 +280,12 @@ func (s *Server) serve(g *grpc.Server, lis net.Listener, port string) {
 	}
 }
 
-// drainLeaderless is how long a node that stops waits for a checkpoint while it knows no leader.
+// drainLeaderless is how long a stopping node waits for a checkpoint while no leader is known.
 const drainLeaderless = 500 * time.Millisecond
 
-// MoveAtCheckpoints asks every operator stream to move to another node, and waits until all have. A stream whose attempt would end with it
-// leaves at a checkpoint, so that no record is processed again. The wait ends early when ctx ends or there is no leader.
+// MoveAtCheckpoints asks every operator stream to move to another node, and waits until all have. If closing a stream would end its
+// attempt, the stream moves at a checkpoint, so that no record is processed again. The wait ends early when ctx ends or there is no
+// leader.
 func (s *Server) MoveAtCheckpoints(ctx context.Context) {
 	s.sessions.Drain()
 	tick := time.NewTicker(10 * time.Millisecond)

@@ -12,12 +12,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// DialFor opens a connection for a program in the simple mode. ctx is the context of the program's stream or derives from it, and the
-// connection breaks when ctx ends. Without an address the connection leads to this node, which authorizes each call as one of that stream's
-// caller.
+// DialFor opens a connection for a program in the simple mode. ctx is the context of the program's stream or derives from it, and
+// the connection breaks when ctx ends. If `address` is empty, the connection leads to this node, which authorizes each call with
+// the permissions of that stream's caller.
 //
-// With another node's client address, the streams go to that node's peer port. They are not authorized there, because this node has
-// already admitted their slot and directed it to a subtask's state.
+// If `address` is another node's client address, the streams go to that node's peer port. They are not authorized there, because
+// this node has already admitted their slot and directed it to a subtask's state.
 func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	if address == "" || address == s.cfg.ClientAddress {
 		return s.localConn.DialFor(ctx, opts...)
@@ -46,7 +46,8 @@ func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialO
 		}))...)
 }
 
-// MayRun refuses the stream of ctx unless its caller may run the job of this name, and ends it when that no longer holds.
+// MayRun refuses the stream that ctx belongs to unless the caller may run the named job. It ends the stream if the caller later
+// loses that permission.
 func (s *Server) MayRun(ctx context.Context, job string) error {
 	return failure.Status(access.Require(ctx, access.RunJobs, job))
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// register keeps this node's client address and supported cluster versions up to date in the log, while it is a member.
+// register keeps this node's client address and supported cluster versions up to date in the log, as long as the node is a member.
 func (s *Server) register(ctx context.Context) {
 	tick := time.NewTicker(registerEvery)
 	defer tick.Stop()

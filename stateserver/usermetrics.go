@@ -21,7 +21,7 @@ var (
 	userHistogramDesc = prometheus.NewDesc("holdfast_stateserver_user_histogram", "Histograms of user code in subtasks on this node. They start empty in each attempt.", userLabels, nil)
 )
 
-// collectUserCode emits the times of a subtask's functions, and their metrics.
+// collectUserCode emits the times of a subtask's functions, and the metrics that those functions report.
 func collectUserCode(ch chan<- prometheus.Metric, job, subtask string, f stream.SubtaskFlow) {
 	busy := map[[2]string]uint32{}
 	for _, t := range f.Functions {

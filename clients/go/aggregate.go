@@ -31,30 +31,30 @@ func Average[IN Number]() AggregateFunction[IN, Mean, float64] {
 	return AverageOf(func(v IN) IN { return v })
 }
 
-// SumOf returns a function that sums a number taken from each element of a stream. The function value extracts that number.
+// SumOf returns a function that sums a number taken from each element of a stream. The function `value` extracts that number.
 func SumOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, N, N] {
 	return aggregate.SumOf(value)
 }
 
-// MinOf returns a function that keeps the minimum of a number taken from each element of a stream. The function value extracts that
+// MinOf returns a function that keeps the minimum of a number taken from each element of a stream. The function `value` extracts that
 // number.
 func MinOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, N, N] {
 	return aggregate.MinOf(value)
 }
 
-// MaxOf returns a function that keeps the maximum of a number taken from each element of a stream. The function value extracts that
+// MaxOf returns a function that keeps the maximum of a number taken from each element of a stream. The function `value` extracts that
 // number.
 func MaxOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, N, N] {
 	return aggregate.MaxOf(value)
 }
 
 // AverageOf returns a function that computes the arithmetic mean of a number taken from each element of a stream. The function
-// value extracts that number.
+// `value` extracts that number.
 func AverageOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, Mean, float64] {
 	return aggregate.AverageOf[Mean](value)
 }
 
-// SkipNil aggregates a field that may be nil as SQL does: fn gets the values that are not nil, and the result is nil if there are none.
+// SkipNil aggregates a nullable field as SQL does. fn receives only the non-nil values, and the result is nil if there are none.
 //
 //	holdfast.SkipNil(func(f Flight) *float64 { return f.Delay }, holdfast.Average[float64]())
 func SkipNil[IN, V, ACC, OUT any](value func(IN) *V, fn AggregateFunction[V, ACC, OUT]) AggregateFunction[IN, *ACC, *OUT] {

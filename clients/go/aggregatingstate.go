@@ -13,7 +13,7 @@ import (
 type AggregateFunction[IN, ACC, OUT any] interface {
 	// CreateAccumulator returns an accumulator that has seen no values.
 	CreateAccumulator() ACC
-	// Add returns the accumulator with one more value.
+	// Add adds a value to the accumulator and returns the updated accumulator.
 	Add(value IN, accumulator ACC) ACC
 	// GetResult returns the result for the values added so far.
 	GetResult(accumulator ACC) OUT
@@ -70,7 +70,7 @@ func (s *AggregatingState[IN, ACC, OUT]) Add(v IN) error {
 	return s.value.Put(s.fn.Add(v, acc))
 }
 
-// Get returns the result for the current key. The result found is false if no value has been added.
+// Get returns the result for the current key. The result `found` is false if no value has been added.
 func (s *AggregatingState[IN, ACC, OUT]) Get() (result OUT, found bool, err error) {
 	acc, found, err := s.value.Get()
 	if err != nil || !found {

@@ -9,15 +9,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// AsyncOptions limit the calls of [MapAsync]. A field that is 0 has its default.
+// AsyncOptions limits the calls that [MapAsync] makes. A zero field selects its default.
 type AsyncOptions struct {
 	// Capacity is how many calls of a subtask may be in flight at once. The default is 100.
 	Capacity int
 	// Timeout is how long one value may take, including its retries. The default is one minute.
 	Timeout time.Duration
-	// Retries is how often a call that has returned an error is repeated. The default is never.
+	// Retries is the maximum number of times that a failed call is retried. By default, calls are not retried.
 	Retries int
-	// Backoff is the pause before the first retry, which doubles for each further one. The default is 100 ms.
+	// Backoff is the pause before the first retry. The pause doubles with each further retry. The default is 100 ms.
 	Backoff time.Duration
 	// RetryIf, if set, limits retries to the errors for which it returns true.
 	RetryIf func(error) bool
@@ -27,8 +27,9 @@ type AsyncOptions struct {
 // results in the order of the values. After an error or a timeout, the record counts as failed: see [RecordErrorAction]. After a
 // restart, fn is called again for the values since the last checkpoint.
 //
-// fn has no state, and should return when its context ends. On a keyed stream, all values of a key go to the same subtask, which helps
-// [Cached]. The operator starts a new chain, so IN must be a type that can be sent between subtasks: see [DataStream.Returns].
+// fn cannot use state, and should return when its context ends. On a keyed stream, all values of a key go to the same subtask,
+// which helps [Cached]. The operator starts a new chain, so IN must be a type that can be sent between subtasks: see
+// [DataStream.Returns].
 func MapAsync[IN, OUT any](s Stream[IN], uid string, fn func(context.Context, IN) (OUT, error), o AsyncOptions) *DataStream[OUT] {
 	if fn == nil || o.Capacity < 0 || o.Timeout < 0 || o.Retries < 0 || o.Backoff < 0 {
 		s.input().DataStream().Graph.Problem(fmt.Errorf("operator %q needs a function, and its AsyncOptions must not be negative", uid))
@@ -41,7 +42,7 @@ func MapAsync[IN, OUT any](s Stream[IN], uid string, fn func(context.Context, IN
 	})}
 }
 
-// The function within returns the result of a call, or an error after a timeout, even if the call ignores its context.
+// `within` runs `call` and returns its result. After the timeout, `within` returns an error, even if `call` ignores its context.
 func within[T any](ctx context.Context, timeout time.Duration, call func(context.Context) (T, error)) (none T, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -60,7 +61,8 @@ func within[T any](ctx context.Context, timeout time.Duration, call func(context
 	}
 }
 
-// retrying repeats a call as the options say. It returns the last error if the next try would be after the deadline of ctx.
+// `retrying` runs `call` and retries failures as o specifies. It returns the last error if the next try would start after the
+// deadline of ctx.
 func retrying[T any](ctx context.Context, o AsyncOptions, call func() (T, error)) (T, error) {
 	deadline, _ := ctx.Deadline()
 	for pause, left := cmp.Or(o.Backoff, 100*time.Millisecond), o.Retries; ; pause, left = 2*pause, left-1 {

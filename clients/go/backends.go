@@ -14,8 +14,8 @@ type StateBackend interface {
 
 // MemoryStateBackend keeps state in the replicated memory of the nodes.
 type MemoryStateBackend struct {
-	// MaxSize limits the bytes of keys and values in each named state of a subtask. If it is 0, state.memory.max-size applies, which
-	// is 5 MiB by default.
+	// MaxSize limits the total size, in bytes, of the keys and values in each named state of a subtask. If it is 0,
+	// state.memory.max-size applies, which is 5 MiB by default.
 	MaxSize uint64
 }
 

@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// BroadcastStateDescriptor declares a map of which every subtask has a copy. [ValueStateDescriptor] lists the types that V may be.
+// BroadcastStateDescriptor declares a map that is replicated to every subtask. [ValueStateDescriptor] lists the types that V may
+// be.
 type BroadcastStateDescriptor[K Key, V any] struct {
 	// Name identifies the state in checkpoints and savepoints. It must be unique among all states of the operator.
 	Name string
@@ -31,7 +32,7 @@ func GetBroadcastState[K Key, V any](ctx RuntimeContext, d BroadcastStateDescrip
 	return &BroadcastState[K, V]{s}, nil
 }
 
-// Get returns the value for a key. The result found is false if the map does not contain the key.
+// Get returns the value for a key. The result `found` is false if the map does not contain the key.
 func (s *BroadcastState[K, V]) Get(key K) (value V, found bool, err error) { return s.state.Get(key) }
 
 // Contains reports whether the map contains key.
@@ -56,5 +57,5 @@ func (s *BroadcastState[K, V]) Remove(key K) error { return s.state.Remove(key) 
 // Clear removes all keys.
 func (s *BroadcastState[K, V]) Clear() error { return s.state.Clear() }
 
-// Entries iterates over the map as it is now, in the order of the encoded keys.
+// Entries iterates over the map's current entries, in the order of the encoded keys.
 func (s *BroadcastState[K, V]) Entries() (iter.Seq2[K, V], error) { return s.state.Entries() }

@@ -13,9 +13,9 @@ import (
 // builtIn is a call of a built-in operator on values of type T, with results of type OUT.
 type builtIn[T, OUT any] struct {
 	spec builtin.Spec
-	// fields return the sort fields of a value.
+	// `fields` holds the functions that extract the sort fields from a value.
 	fields []func(T) any
-	// result makes a result of a value and the fields that the operator has emitted with it.
+	// `result` builds a result from a value and the fields that the operator emitted with that value.
 	result func(value T, fields [][]byte) (OUT, error)
 
 	codec statecodec.Codec[T]
@@ -56,7 +56,7 @@ func addBuiltIn[K, T, OUT any](s *chain.KeyedStream[K, T], uid string, call *bui
 			}
 		})
 	out.Node.Ends = true
-	out.Node = results.Node // the settings of the stream are those of the operator
+	out.Node = results.Node // settings applied to the stream configure the built-in operator
 	return &DataStream[OUT]{out}
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// Cached returns a function that remembers the results of the function load. It keeps the most recently used keys, up to the given
-// size, and keeps each for the duration ttl. Concurrent calls for one key share one call of load. Errors are not remembered. Use it
-// inside the function of [MapAsync].
+// Cached returns a function that remembers the results of the function `load`. It keeps the most recently used keys, up to the
+// given size, and keeps each for the duration ttl. Concurrent calls for one key share one call of `load`. Errors are not
+// remembered. Use it inside the function of [MapAsync].
 //
 // The cache belongs to the process and is not state. Callers share its values, so they must not modify them.
 func Cached[K comparable, V any](load func(context.Context, K) (V, error), size int, ttl time.Duration) func(context.Context, K) (V, error) {
@@ -23,13 +23,13 @@ type cache[K comparable, V any] struct {
 	size int
 	ttl  time.Duration
 
-	// mu guards the entries. byUse has the most recently used one at its front.
+	// mu guards the entries. byUse orders them by last use, most recent first.
 	mu    sync.Mutex
 	byKey map[K]*list.Element
 	byUse list.List
 }
 
-// cacheEntry is one call of the function load, made with the context of its first caller. The fields that follow the channel done
+// cacheEntry is one call of the function `load`, made with the context of its first caller. The fields that follow the channel `done`
 // are set before that channel is closed.
 type cacheEntry[K comparable, V any] struct {
 	key     K
@@ -62,7 +62,7 @@ func (c *cache[K, V]) get(ctx context.Context, key K) (none V, _ error) {
 	return none, ctx.Err()
 }
 
-// entry returns the entry of a key. If it is new, the caller must load it.
+// `entry` returns the cache entry for a key. If isNew is true, the caller must load the entry's value.
 func (c *cache[K, V]) entry(ctx context.Context, key K) (_ *cacheEntry[K, V], isNew bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

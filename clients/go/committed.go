@@ -13,16 +13,16 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// Committed is a batch of output whose checkpoint has completed. If it is delivered again, all its fields are the same.
+// Committed is a batch of output whose checkpoint has completed. A redelivered batch has the same field values as before.
 type Committed[T any] struct {
 	// ID identifies the batch uniquely. Use it as an idempotency key.
 	ID string
 	// Sink names a sequence of batches, within which Position increases. A restore, a new version and a rescale each start a new
-	// sequence. To recognize repeated batches, store both in the transaction that writes the values.
+	// sequence. To recognize repeated batches, store Sink and Position in the transaction that writes the values.
 	Sink     string
 	Position uint64
 	Values   []T
-	// Timestamps has the event time of each value, in milliseconds since 1970.
+	// Timestamps holds the event time of each value, in milliseconds since 1970.
 	Timestamps []int64
 
 	offsets []int64
@@ -46,7 +46,7 @@ func (b Committed[T]) Reject(i int, reason string) {
 	}
 }
 
-// SinkCommitted calls the function write with each batch of the stream's values once their checkpoint has completed. One process of
+// SinkCommitted calls the function `write` with each batch of the stream's values once their checkpoint has completed. One process of
 // the job gets all batches, one at a time and in order. A batch is redelivered until that function returns nil, and may be
 // redelivered after a crash, so a target that recognizes [Committed.ID] gets each value exactly once.
 //
@@ -67,7 +67,7 @@ func SinkCommitted[T any](s *DataStream[T], uid string, write func(context.Conte
 	}
 }
 
-// deliver calls the function write with one batch, and returns the values that it has rejected.
+// deliver calls the function `write` with one batch, and returns the values that `write` rejected.
 func deliver[T any](ctx context.Context, m *simplev1.DeliverResponse, write func(context.Context, Committed[T]) error) ([]*simplev1.Rejection, error) {
 	records := m.GetRecords()
 	b := Committed[T]{ID: m.GetId(), Sink: m.GetSink(), Position: m.GetPosition(), Timestamps: records.GetTimestamps(), offsets: records.GetOffsets()}

@@ -13,15 +13,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/edgecodec"
 )
 
-// CursorSource reads any system that can continue from a cursor, such as an API with pages or a table with rising ids. A checkpoint has
-// all values of a page together with its cursor, or neither. Each value therefore counts exactly once, provided that reading from a
-// cursor again returns the values after it.
+// CursorSource reads any system that can continue from a cursor, such as a paginated API or a table with increasing ids. A
+// checkpoint includes all values of a page together with its cursor, or neither. Each value therefore counts exactly once, provided
+// that reading from a cursor again returns the values after it.
 type CursorSource[T any] struct {
-	// Read returns the values after a cursor, which is empty at the beginning. The parameter limit says how many values the job
+	// Read returns the values after a cursor, which is empty at the beginning. The parameter `limit` says how many values the job
 	// would like. Calls for different splits may be concurrent. An error restarts the job.
 	Read func(ctx context.Context, split, cursor string, limit int) (Page[T], error)
-	// Splits returns the names of the parts that can be read independently: 1 to 1,000, of up to 128 bytes each. After an error it is
-	// called again. If Splits is nil, there is one split, named "all".
+	// Splits returns the names of the parts that can be read independently. It must return 1 to 1,000 names of up to 128 bytes
+	// each. After an error, Splits is called again. If Splits is nil, there is one split, named "all".
 	Splits func(ctx context.Context) ([]string, error)
 	// DiscoveryInterval is how often Splits is called to find new splits. If it is 0, the source ends when all splits have ended.
 	DiscoveryInterval time.Duration
@@ -30,9 +30,10 @@ type CursorSource[T any] struct {
 // Page is the result of one read of a [CursorSource].
 type Page[T any] struct {
 	Values []T
-	// Cursor is where the next read continues, in at most 2 KiB. If it is empty, the cursor stays where it was.
+	// Cursor is the position at which the next read continues. Its maximum size is 2 KiB. An empty Cursor leaves the position
+	// unchanged.
 	Cursor string
-	// End reports that the split has no more values. It is never read again.
+	// End reports that the split has no more values. The split is never read again.
 	End bool
 	// Wait is the minimum time until the next read of the split. By default, the source pauses only after an empty page, for one
 	// second.
@@ -76,7 +77,7 @@ func FromElements[T any](env *StreamExecutionEnvironment, uid string, values ...
 // pages adapts a CursorSource to the engine, whose batches hold bytes.
 type pages[T any] struct {
 	CursorSource[T]
-	// codecs has values of the type *edgecodec.Codec[T], which only one goroutine may use at a time.
+	// `codecs` pools *edgecodec.Codec[T] values, because only one goroutine may use a codec at a time.
 	codecs sync.Pool
 }
 

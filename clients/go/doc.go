@@ -22,7 +22,8 @@
 // # Sources and sinks
 //
 // [FromSource] reads records with a [Deserializer], and [SinkTo] writes them with a [Serializer]. For JSON, use [JSON] and
-// [JSONSerializer]. The packages kafka, file and datagen have connectors; the packages source and sink have the interfaces for your own.
+// [JSONSerializer]. The packages kafka, file and datagen provide connectors; the packages source and sink define the interfaces for
+// writing your own.
 //
 // # Operators
 //

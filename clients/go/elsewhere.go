@@ -47,9 +47,9 @@ func WithTimers() StateDescriptor { return timersDescriptor{} }
 //	scores := holdfast.Elsewhere[Score](holdfast.KeyBy(payments, Account), "scorer")
 //
 // The other program provides the function under the same uid, with [StreamExecutionEnvironment.Attach] (env.attach in Python). The
-// job waits until it has done so. Strings, []byte, bool, float64, integers (as int64) and proto messages are sent as they are; all
-// other types are sent as JSON. The function can use the keyed states declared here. They are kept when a new version of the other
-// program takes over.
+// job waits until that program has attached. Strings, []byte, bool, float64, integers (as int64) and proto messages are sent as
+// they are; all other types are sent as JSON. The function can use the keyed states declared here. These states are kept when a new
+// version of the other program takes over.
 func Elsewhere[OUT, IN any](s Stream[IN], uid string, states ...StateDescriptor) *DataStream[OUT] {
 	g := s.input().DataStream().Graph
 	in, out := chain.PortableCodecs[IN, OUT](g, uid)

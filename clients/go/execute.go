@@ -38,7 +38,7 @@ func (e *StatusError) Error() string { return (*slot.FatalError)(e).Error() }
 // Execute submits the job, or joins it if it is already running, and runs the subtasks that the cluster assigns to this process.
 // It returns nil when the job has FINISHED.
 //
-// HOLDFAST_JOB_NAME, if set, overrides name. On SIGINT, SIGTERM or the end of ctx, Execute finishes the current record and
+// HOLDFAST_JOB_NAME, if set, overrides `name`. On SIGINT, SIGTERM or the end of ctx, Execute finishes the current record and
 // returns. The job stays in the cluster and waits for another process.
 //
 // # Errors

@@ -12,9 +12,9 @@ import (
 // Final passes each value on once, when it can no longer change. Put it before anything that acts on the result of a window or a join,
 // such as an alert.
 //
-// A result is provisional while records may still arrive that change it, for example because the clock has closed its window during a pause.
-// Final holds such a value for as long as necessary, and drops it if it is withdrawn. At the end of the input it passes on all that it holds.
-// It stores values as state: [ValueStateDescriptor] lists the types that T may be.
+// A result is provisional while records may still arrive that change it, for example because the clock has closed its window during
+// a pause. Final holds such a value for as long as necessary, and drops it if it is withdrawn. At the end of the input it passes on
+// all the values that it still holds. It stores values as state: [ValueStateDescriptor] lists the types that T may be.
 func Final[T any](s *DataStream[T], uid string) *DataStream[T] { return FinalWithin(s, uid, 0) }
 
 // FinalWithin is like [Final], but holds a value for at most longestWait. If the result changes after that, its new version is passed on

@@ -65,7 +65,7 @@ type Closer interface {
 type RuntimeContext interface {
 	JobName() string
 	OperatorUID() string
-	// SubtaskIndex is from 0 to Parallelism-1.
+	// SubtaskIndex returns the subtask's index, from 0 to Parallelism-1.
 	SubtaskIndex() int
 	Parallelism() int
 	// Attempt increases with each restart of the subtask. It is 0 when Execute calls Open to learn the function's states.
@@ -84,7 +84,7 @@ type RuntimeContext interface {
 	operator() *chain.Operator
 }
 
-// runtimeContext is the RuntimeContext of an operator of the engine.
+// runtimeContext implements RuntimeContext for an engine operator.
 type runtimeContext struct{ *chain.Operator }
 
 func (c runtimeContext) TimerService() *TimerService {

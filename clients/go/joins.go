@@ -9,7 +9,7 @@ import (
 // JoinFunction combines two values that a join has matched. Create one with [InnerJoin] or [LeftJoin].
 type JoinFunction[L, R, OUT any] struct{ pair window.Pairing[L, R, OUT] }
 
-// InnerJoin returns a JoinFunction that calls the function join for each matching pair.
+// InnerJoin returns a JoinFunction that calls the function `join` for each matching pair.
 func InnerJoin[L, R, OUT any](join func(left L, right R) (OUT, error)) JoinFunction[L, R, OUT] {
 	var f JoinFunction[L, R, OUT]
 	if join != nil {
@@ -18,7 +18,7 @@ func InnerJoin[L, R, OUT any](join func(left L, right R) (OUT, error)) JoinFunct
 	return f
 }
 
-// LeftJoin returns a JoinFunction that calls the function join for each matching pair. For a left value without a match, it calls
+// LeftJoin returns a JoinFunction that calls the function `join` for each matching pair. For a left value without a match, it calls
 // that function with a nil right value once no match can arrive anymore.
 func LeftJoin[L, R, OUT any](join func(left L, right *R) (OUT, error)) JoinFunction[L, R, OUT] {
 	return JoinFunction[L, R, OUT]{window.Pairing[L, R, OUT]{Join: join, LeftOuter: true}}
@@ -49,9 +49,8 @@ type TableRow[K Key, R any] struct {
 	Value *R
 }
 
-// TableJoin matches each value with the newest row that the table has for its key. Whenever the job starts or restarts, values
-// wait until the table has been read up to its current end. By default, a Kafka source of the table starts at the earliest
-// offsets.
+// TableJoin matches each value with the table's newest row for the value's key. Whenever the job starts or restarts, values wait
+// until the table has been read up to its current end. By default, a Kafka source of the table starts at the earliest offsets.
 func TableJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStream[TableRow[K, R]], uid string, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	return joinTable(left, table, uid, false, join)
 }

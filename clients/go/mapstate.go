@@ -32,7 +32,7 @@ func GetMapState[K Key, V any](ctx RuntimeContext, d MapStateDescriptor[K, V]) (
 	return &MapState[K, V]{s}, nil
 }
 
-// Get returns the value for a key. The result found is false if the map does not contain the key.
+// Get returns the value for a key. The result `found` is false if the map does not contain the key.
 func (s *MapState[K, V]) Get(key K) (value V, found bool, err error) { return s.state.Get(key) }
 
 // Contains reports whether the map contains key.
@@ -60,7 +60,7 @@ func (s *MapState[K, V]) Clear() error { return s.state.Clear() }
 // IsEmpty reports whether the map has no entries.
 func (s *MapState[K, V]) IsEmpty() (bool, error) { return s.state.IsEmpty() }
 
-// Entries iterates over the map as it is now, in the order of the encoded keys. A large map is fetched page by page during the
+// Entries iterates over the map's current entries, in the order of the encoded keys. A large map is fetched page by page during the
 // iteration, so finish iterating before the function returns.
 func (s *MapState[K, V]) Entries() (iter.Seq2[K, V], error) { return s.state.Entries() }
 
@@ -90,9 +90,9 @@ func (d MapStateDescriptor[K, V]) spec() state.Spec[V] {
 	return state.Spec[V]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
 }
 
-// Prefetch speeds up reads from large maps. The function entry returns the map key that the function will read for a value of the
-// stream, so that the entries for many values can be fetched together. Results do not change. Call Prefetch in Open. The function
-// entry must have no side effects.
+// Prefetch speeds up reads from large maps by fetching the entries for many stream values together. Given a stream value, `entry`
+// must return the map key that the operator's function will read. `entry` must have no side effects. Prefetch does not change
+// results. Call it in Open.
 func Prefetch[IN any, K Key, V any](s *MapState[K, V], entry func(v IN) K) {
 	s.state.Prefetch(func(v any) (key K, ok bool) {
 		in, ok := v.(IN)

@@ -11,7 +11,8 @@ import (
 // metrics`, and start from zero in each attempt. Asking for a name again returns the same metric. Groups and metrics are safe for
 // concurrent use.
 //
-// A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Further ones cause a warning, and are not reported.
+// A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Additional metrics cause a warning, and are not
+// reported.
 type MetricGroup struct {
 	registry   *probe.Registry
 	uid, group string
@@ -37,15 +38,15 @@ func (g MetricGroup) name(name string) probe.Name {
 	return probe.Name{OperatorUID: g.uid, Group: g.group, Name: name}
 }
 
-// Counter returns a counter.
+// Counter returns the counter with the given name.
 func (g MetricGroup) Counter(name string) Counter { return Counter{g.registry.Counter(g.name(name))} }
 
-// Gauge registers a gauge that reports the result of the function value. That function is called about twice a second between two
+// Gauge registers a gauge that reports the result of the function `value`. That function is called about twice a second between two
 // records, so it may read the function's fields, but no keyed state.
 func (g MetricGroup) Gauge(name string, value func() float64) { g.registry.Gauge(g.name(name), value) }
 
-// Histogram returns a histogram whose buckets have these upper bounds. By default they are 0.001, 0.002, 0.005, 0.01 and so on up to
-// a million. It panics unless the bounds are at most 64 finite numbers in ascending order.
+// Histogram returns a histogram whose buckets have the given upper bounds. The default bounds are 0.001, 0.002, 0.005, 0.01 and so
+// on up to a million. Histogram panics unless the bounds are at most 64 finite numbers in ascending order.
 func (g MetricGroup) Histogram(name string, bounds ...float64) Histogram {
 	return Histogram{g.registry.Histogram(g.name(name), bounds)}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/builtin"
 )
 
-// Distinct drops each value whose key has an earlier value, less than ttl before it in event time:
+// Distinct drops a value if another value with the same key occurred less than ttl earlier in event time:
 //
 //	unique := holdfast.Distinct(holdfast.KeyBy(events, Event.ID), "unique", 24*time.Hour)
 //
@@ -29,12 +29,12 @@ type SortOrder[T any] struct {
 	field     func(T) any
 }
 
-// Descending sorts the values with the greatest field first.
+// Descending sorts values by the given field, largest first.
 func Descending[T, F any](field func(T) F) SortOrder[T] {
 	return SortOrder[T]{"desc", func(v T) any { return field(v) }}
 }
 
-// Ascending sorts the values with the least field first.
+// Ascending sorts values by the given field, smallest first.
 func Ascending[T, F any](field func(T) F) SortOrder[T] {
 	return SortOrder[T]{"asc", func(v T) any { return field(v) }}
 }
@@ -45,7 +45,7 @@ type Ranked[T any] struct {
 	Rank   int        `json:"rank"`
 	Window TimeWindow `json:"window"`
 	Value  T          `json:"value"`
-	// Revision is set if the ranking replaces an earlier one of its window.
+	// Revision is set if the ranking replaces an earlier ranking of the same window.
 	Revision bool `json:"revision,omitempty"`
 }
 

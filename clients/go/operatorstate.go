@@ -26,22 +26,22 @@ type OperatorListStateDescriptor[T any] struct {
 }
 
 // OperatorListState is a list that belongs to a subtask. It lives in the program's memory and is written in full with each
-// checkpoint, so keep it small. All operator states of a subtask together may have 128 KiB with the memory backend and 2 MiB with
-// other backends; otherwise the checkpoint is declined. Operator state requires checkpoints.
+// checkpoint, so keep it small. A subtask's operator states may total at most 128 KiB with the memory backend and 2 MiB with other
+// backends. Above that limit, the checkpoint is declined. Operator state requires checkpoints.
 //
 // The function that declared the state may use it in Open, while processing a record, and in SnapshotState.
 type OperatorListState[T any] struct{ state *state.OperatorList[T] }
 
-// GetOperatorListState declares an operator list and returns it, like Flink's OperatorStateStore.getListState. When the
-// parallelism changes, the elements are distributed evenly over the subtasks; otherwise each subtask gets its own list back. Call
-// it in Open, with the same descriptor every time.
+// GetOperatorListState declares an operator list and returns it, like Flink's OperatorStateStore.getListState. When the parallelism
+// changes, the elements are distributed evenly over the subtasks; otherwise each subtask gets its own list back. Call
+// GetOperatorListState in Open, with the same descriptor every time.
 func GetOperatorListState[T any](ctx RuntimeContext, d OperatorListStateDescriptor[T]) (*OperatorListState[T], error) {
 	return listOf(ctx, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE)
 }
 
 // GetUnionListState declares an operator list and returns it, like Flink's OperatorStateStore.getUnionListState. On every restore,
 // each subtask gets the elements of all subtasks. Use Update to keep only the subtask's own elements, or the list grows with each
-// restore. Call it in Open, with the same descriptor every time.
+// restore. Call GetUnionListState in Open, with the same descriptor every time.
 func GetUnionListState[T any](ctx RuntimeContext, d OperatorListStateDescriptor[T]) (*OperatorListState[T], error) {
 	return listOf(ctx, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION)
 }

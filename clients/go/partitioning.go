@@ -70,8 +70,8 @@ func Broadcast[T any](s *DataStream[T]) *DataStream[T] {
 	return &DataStream[T]{chain.Partitioned(s.stream, holdfastv1.Partitioning_PARTITIONING_BROADCAST, nil)}
 }
 
-// PartitionCustom sends each value to the subtask of the next operator that the partitioner returns for its key, from 0 to
-// subtasks-1. Unlike [KeyBy], it does not make keyed state available.
+// PartitionCustom sends each value to the downstream subtask that `partitioner` chooses for the value's key. `partitioner` must
+// return an index from 0 to subtasks-1. Unlike [KeyBy], PartitionCustom does not make keyed state available.
 func PartitionCustom[K, T any](s *DataStream[T], partitioner func(key K, subtasks int) int, selector func(T) K) *DataStream[T] {
 	if partitioner == nil || selector == nil {
 		s.stream.Graph.Problem(errors.New("PartitionCustom needs a partitioner and a key function"))

@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// QueryClient lets an application read the keyed state of jobs. It and its queries are safe for concurrent use.
+// QueryClient lets an application read the keyed state of jobs. The client and its queries are safe for concurrent use.
 type QueryClient struct{ querier *job.Querier }
 
 // NewQueryClient finds the nodes and the credentials as [GetExecutionEnvironment] does. It connects at the first query. The caller must
@@ -31,13 +31,14 @@ func NewQueryClient(options ...Option) (*QueryClient, error) {
 func (c *QueryClient) Close() error { return c.querier.Close() }
 
 // StateQuery reads one state from the newest completed checkpoint, so a failure never invalidates an answer. K is the type of the
-// stream's keys. While nodes fail, its methods retry until ctx ends, for at most 30 seconds. A refusal is a [*StatusError].
+// stream's keys. While nodes fail, the query's methods retry until ctx ends, for at most 30 seconds. A refused query returns a
+// [*StatusError].
 type StateQuery[K Key, V any] struct {
 	target queryTarget
 	decode func([]byte) (V, error)
 }
 
-// queryTarget is the part of a StateQuery that does not depend on its types.
+// queryTarget is the part of a StateQuery that does not depend on the type parameters.
 type queryTarget struct {
 	client        *QueryClient
 	job, operator string
@@ -62,7 +63,7 @@ type ValueDescriptor[T any] interface {
 	Stored() (stored.State[T], error)
 }
 
-// QueryValue returns a query for a state with one value for each key. The parameter operator is the uid of the operator that
+// QueryValue returns a query for a state with one value for each key. The parameter `operator` is the uid of the operator that
 // declares d.
 //
 //	totals := holdfast.QueryValue[int64](client, "shop", "customers", total)
@@ -175,8 +176,8 @@ func (q StateQuery[K, V]) GetMany(ctx context.Context, keys ...K) ([]QueryEntry[
 	return entries, err
 }
 
-// Page returns up to the given number of entries (size), and the token of the next page. The token is "" for the first page and
-// after the last one. A size of 0 means 1,000. A large list or map may continue on the next page, under the same key.
+// Page returns up to `size` entries and the token of the next page. The token is "" for the first page and after the last one. A
+// size of 0 means 1,000. A large list or map may continue on the next page, under the same key.
 func (q StateQuery[K, V]) Page(ctx context.Context, token string, size uint32) (entries []QueryEntry[K, V], next string, err error) {
 	return q.send(ctx, &simplev1.QueryRequest{PageToken: token, PageSize: size})
 }

@@ -34,8 +34,8 @@ func (a RecordErrorAction) WithTimeout(timeout time.Duration) RecordErrorAction 
 	return RecordErrorAction{a.action.WithTimeout(timeout)}
 }
 
-// The method If limits [Retry] to the errors for which the function transient returns true. The job's action applies to all other
-// errors.
+// If returns a copy of the [Retry] action that retries only the errors for which `transient` returns true. The job's action applies
+// to all other errors.
 func (a RecordErrorAction) If(transient func(error) bool) RecordErrorAction {
 	return RecordErrorAction{a.action.If(transient)}
 }

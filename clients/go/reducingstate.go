@@ -71,7 +71,7 @@ func (s *ReducingState[T]) Add(v T) error {
 	return s.value.Put(v)
 }
 
-// Get returns the combined value of the current key. The result found is false if no value has been added.
+// Get returns the combined value of the current key. The result `found` is false if no value has been added.
 func (s *ReducingState[T]) Get() (value T, found bool, err error) { return s.value.Get() }
 
 // Clear removes the value of the current key.

@@ -17,7 +17,7 @@ type RestartStrategy interface {
 
 type restartStrategy struct {
 	p *holdfastv1.RestartStrategy
-	// problem is an invalid setting, which Execute reports.
+	// `problem` describes an invalid setting. Execute reports it.
 	problem error
 }
 

@@ -21,8 +21,8 @@ type OutputMode int
 const (
 	// TakeOverEnded acts like TakeOver if the cluster knows that the old job has ended. Otherwise the new job is refused.
 	TakeOverEnded OutputMode = iota
-	// TakeOver declares that the old job has ended, and closes its sinks. Its unpublished output from before the snapshot is published
-	// once, and its later output is dropped.
+	// TakeOver declares that the old job has ended, and closes its sinks. The old job's unpublished output from before the snapshot
+	// is published once, and its later output is dropped.
 	TakeOver
 	// Fork lets the old job continue. Between them, the two jobs publish the snapshot's output once.
 	Fork

@@ -2,7 +2,7 @@ package holdfast
 
 import "reflect"
 
-// mergeRows returns an update of a table's row, with the fields that it lacks taken from the former row. It changes neither argument.
+// mergeRows returns the updated table row, with any fields missing from `update` taken from `former`. It modifies neither argument.
 func mergeRows[R any](former, update R) (R, error) {
 	fillRow(reflect.ValueOf(&update).Elem(), reflect.ValueOf(&former).Elem())
 	return update, nil

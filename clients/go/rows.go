@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rowcodec"
 )
 
-// FromRow is the [Deserializer] for files, and for Kafka topics with a format. It works like [JSON], but a numeric field also takes
-// a decimal, NaN or an infinity, which rows encode as text. The null types of database/sql take a value or null.
+// FromRow is the [Deserializer] for files, and for Kafka topics with a format. It works like [JSON], but a numeric field also
+// accepts a decimal, NaN or an infinity, which rows encode as text. The null types of database/sql accept a value or null.
 //
 // Use json.Number for decimals that must keep their digits, time.Time for instants, and strings for dates and local times. In a
 // map[string]any, all numbers are json.Number.
@@ -32,7 +32,7 @@ func ToRow[T any](value T, r *sink.Record) (err error) {
 	return err
 }
 
-// ToDelete is the [Serializer] for the deletion of a row in a sink with a key. The argument key has the key columns.
+// ToDelete is the [Serializer] that deletes a row from a keyed sink. `key` holds the row's key columns.
 func ToDelete[K any](key K, r *sink.Record) (err error) {
 	r.Value = nil
 	r.Key, err = rowcodec.Append(nil, key)
@@ -68,7 +68,7 @@ func (Optional[T]) ValueType() reflect.Type { return reflect.TypeFor[T]() }
 
 func (o Optional[T]) absent() bool { return !o.Present }
 
-// ChangeOp says what has happened to a row, with Debezium's letters.
+// ChangeOp says what has happened to a row. Its values are Debezium's one-letter operation codes.
 type ChangeOp string
 
 // The kinds of changes. ChangeRead is a row of the initial snapshot.
@@ -79,20 +79,20 @@ const (
 	ChangeRead   ChangeOp = "r"
 )
 
-// Change is a change of a row in a database. A source with format.Debezium has such values, and a PostgreSQL sink with WithChangelog
-// takes them.
+// Change describes a change to a database row. A source with format.Debezium produces Change values, and a PostgreSQL sink with
+// WithChangelog accepts them.
 type Change[T any] struct {
 	Op ChangeOp `json:"op"`
-	// Key is a row of the key columns.
+	// Key holds the row's key columns, encoded as a row.
 	Key json.RawMessage `json:"key"`
-	// Before may be nil or have only the key. After is nil for a deletion.
+	// Before may be nil or contain only the key. After is nil for a deletion.
 	Before *T `json:"before"`
 	After  *T `json:"after"`
 	// Time is when the database made the change. It is zero if that is unknown.
 	Time time.Time `json:"time,omitzero"`
 }
 
-// ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. The function key returns the primary key of a
+// ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. The function `key` returns the primary key of a
 // row.
 //
 // A field that an update leaves out keeps its former value, if it is an [Optional] or the row is a map. Any other field becomes zero.

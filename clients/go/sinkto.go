@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 )
 
-// Serializer turns a value into a record by filling in r. r is empty, and r.Value has spare capacity to append to. If it returns
-// an error, the job's [RecordErrorAction] applies.
+// Serializer turns a value into a record by filling in r. r is empty, and r.Value has spare capacity to append to. If the
+// serializer returns an error, the job's [RecordErrorAction] applies.
 type Serializer[T any] func(value T, r *sink.Record) error
 
 // SimpleStringSerializer is a [Serializer] that writes a string as the record's value.
@@ -24,10 +24,10 @@ func SimpleStringSerializer(value string, r *sink.Record) error {
 // checkpoint has completed, even if this process has died. Readers with isolation.level=read_committed see each record once.
 //
 // In a job without checkpoints, a record is written once the state changes that led to it are durable. Unwritten records are lost
-// if the attempt fails, so only the guarantee none is possible.
+// if the attempt fails, so only the guarantee sink.None is possible.
 //
-// A PostgreSQL sink with a key deletes the rows of results that are withdrawn. Files and tables without a key get a provisional result
-// once it is final, as with [FinalWithin] and the job's max idle lag.
+// A PostgreSQL sink with a key deletes the rows of results that are withdrawn. Files and tables without a key receive a provisional
+// result only once it is final, as if [FinalWithin] were applied with the job's max idle lag.
 //
 // If the job uses event time, a record gets the timestamp of its value, unless the serializer sets one. A Kafka record whose
 // timestamp is negative or more than 50 minutes in the future gets the current time instead.

@@ -26,14 +26,14 @@ type DataStream[T any] struct{ stream *chain.Stream[T] }
 // KeyedStream is a stream whose values have a key.
 type KeyedStream[K Key, T any] struct{ keyed *chain.KeyedStream[K, T] }
 
-// FromSource returns the stream of values that deserialize makes from the records of src. uid identifies the source in the job;
-// checkpoints store the source's positions under it.
+// FromSource returns the stream of values that `deserialize` produces from the records of src. uid identifies the source in the
+// job; checkpoints store the source's positions under this uid.
 func FromSource[T any](env *StreamExecutionEnvironment, uid string, src source.Source, deserialize Deserializer[T]) *DataStream[T] {
 	return &DataStream[T]{chain.FromSource(env.job.Graph, uid, src, deserialize)}
 }
 
-// KeyBy gives each value the key that selector returns. All values with the same key go to the same subtask, which has that key's
-// state. See [DataStream.Returns] for the types that can be sent between subtasks.
+// KeyBy gives each value the key that `selector` returns. All values with the same key go to the same subtask, which holds that
+// key's state. See [DataStream.Returns] for the types that can be sent between subtasks.
 func KeyBy[K Key, T any](s *DataStream[T], selector func(T) K) *KeyedStream[K, T] {
 	return &KeyedStream[K, T]{chain.KeyBy(s.stream, selector, holdfastv1.Partitioning_PARTITIONING_HASH)}
 }
@@ -52,19 +52,19 @@ func KeyByCoPartitioned[K Key, T any](s *DataStream[T], selector func(T) K) *Key
 // repeat some. Without checkpoints, a line is written once the state changes that led to it are durable.
 func (s *DataStream[T]) Print() { s.PrintTo(os.Stdout) }
 
-// PrintTo is like [DataStream.Print], but writes to w. Each Write has whole lines, and there is at most one for each batch of
-// records.
+// PrintTo is like [DataStream.Print], but writes to w. Each call of w.Write contains whole lines, and there is at most one call for
+// each batch of records.
 func (s *DataStream[T]) PrintTo(w io.Writer) { s.stream.PrintTo(w) }
 
 func (s *DataStream[T]) input() chain.Input[T] { return s.stream }
 
 func (s *KeyedStream[K, T]) input() chain.Input[T] { return s.keyed }
 
-// ThroughTopic is a topic between two parts of a job, for [KeyedStream.Through]. Create one with kafka.NewTopic.
+// ThroughTopic is a topic that connects two parts of a job, for [KeyedStream.Through]. Create one with kafka.NewTopic.
 type ThroughTopic interface {
 	Name() string
-	// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once the function
-	// ended returns true, the source stops at the end of the topic.
+	// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once `ended` returns
+	// true, the source stops at the end of the topic.
 	Source(parallelism func() int, ended func() bool) source.Source
 	// Sink returns a sink that writes all records with the same key to the same partition.
 	Sink(sink.DeliveryGuarantee) sink.Sink

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// StateTTLConfig sets the time to live of a state's values, like Flink's StateTtlConfig. It uses the clock of the node that has
+// StateTTLConfig sets the time to live of a state's values, like Flink's StateTtlConfig. It uses the clock of the node that holds
 // the state. Each element of a list and each entry of a map expires individually.
 type StateTTLConfig struct{ config state.TTL }
 
@@ -38,13 +38,13 @@ func NewStateTTLConfig(ttl time.Duration) StateTTLConfig {
 	return StateTTLConfig{state.TTL{Set: true, Duration: ttl}}
 }
 
-// SetUpdateType returns the configuration with another update type.
+// SetUpdateType returns a copy of the configuration with the given update type.
 func (c StateTTLConfig) SetUpdateType(t UpdateType) StateTTLConfig {
 	c.config.RefreshOnRead = t == OnReadAndWrite
 	return c
 }
 
-// SetStateVisibility returns the configuration with another visibility.
+// SetStateVisibility returns a copy of the configuration with the given visibility.
 func (c StateTTLConfig) SetStateVisibility(v StateVisibility) StateTTLConfig {
 	c.config.ReturnExpired = v == ReturnExpiredIfNotCleanedUp
 	return c

@@ -60,7 +60,7 @@ func CalendarWindows(unit CalendarUnit) WindowAssigner {
 	return WindowAssigner{window.Months(int(unit), false)}
 }
 
-// EventTimeSessionWindows returns windows that end when a key has had no value for the duration gap.
+// EventTimeSessionWindows returns windows that end when a key has received no value for the duration `gap`.
 func EventTimeSessionWindows(gap time.Duration) WindowAssigner {
 	return WindowAssigner{window.Sessions(gap, false)}
 }
@@ -84,8 +84,8 @@ func ProcessingTimeSessionWindows(gap time.Duration) WindowAssigner {
 // has no result.
 func CountWindows(size int) WindowAssigner { return SlidingCountWindows(size, size) }
 
-// SlidingCountWindows returns overlapping count windows. The parameter size is how many of a key's newest values a window holds,
-// and the parameter slide is the number of values between two windows. The first windows of a key may have fewer values.
+// SlidingCountWindows returns overlapping count windows. Each window holds a key's newest `size` values, and consecutive windows
+// are `slide` values apart. The first windows of a key may have fewer values.
 func SlidingCountWindows(size, slide int) WindowAssigner {
 	return WindowAssigner{window.Counted(size, slide)}
 }
@@ -96,8 +96,8 @@ func (a WindowAssigner) Offset(offset time.Duration) WindowAssigner {
 	return a
 }
 
-// In aligns the windows with the local time of a zone. A daily window then starts at local midnight, and has 23 or 25 hours when
-// daylight saving time starts or ends.
+// In returns an assigner whose windows are aligned with the local time of the given zone. A daily window then starts at local
+// midnight, and has 23 or 25 hours when daylight saving time starts or ends.
 func (a WindowAssigner) In(zone *time.Location) WindowAssigner {
 	a.assigner.Zone = zone
 	return a

@@ -31,7 +31,7 @@ type Revision struct {
 }
 
 // RevisionOf returns the revision that a [ProcessWindowFunction] is being called for, or nil for a window's first result. Pass it
-// the collector of the call.
+// the collector that the function received.
 func RevisionOf[OUT any](out Collector[OUT]) *Revision {
 	c, ok := out.(*chain.Collector[OUT])
 	if !ok || window.RevisionOf(c) == nil {
@@ -88,8 +88,9 @@ func (w *WindowedStream[K, T]) EarlyResults(every time.Duration) *WindowedStream
 
 // AggregateWindow computes one result for each window with fn. Only the accumulator is stored, not the values.
 //
-// [Count], [MinOf], [MaxOf] and [SumOf] of integers are the cheapest choice for tumbling and sliding windows, because their values are
-// combined before they are sent to other subtasks. A function that extracts their numbers may therefore run in the sending subtask.
+// [Count], [MinOf], [MaxOf] and [SumOf] of integers are the cheapest choice for tumbling and sliding windows, because their values
+// are combined before they are sent to other subtasks. The function that extracts the number from each value may therefore run in
+// the sending subtask.
 func AggregateWindow[K Key, T, ACC, OUT any](w *WindowedStream[K, T], uid string, fn AggregateFunction[T, ACC, OUT]) *DataStream[WindowResult[K, OUT]] {
 	start := func() (window.Contents[T, OUT], window.Finisher[K, OUT, WindowResult[K, OUT]], any) {
 		return &window.Aggregated[T, ACC, OUT]{Fn: fn}, asResult[K, OUT], nil

@@ -15,14 +15,14 @@ import (
 type agentWatch struct {
 	heard map[string]time.Time
 	held  time.Time // zero: nothing is held up
-	// The field beside holds the streams that were connected to agents, by instance id.
+	// `beside` holds the streams that were connected to agents, keyed by instance id.
 	beside map[string]beside
-	// The field back holds the time when the leader first saw each agent process, by node id and incarnation.
+	// `back` records when the leader first saw each agent process, keyed by node id and incarnation.
 	back map[string]time.Time
 }
 
-// SilentAgents returns the agents that have been silent for the agent timeout. The leader calls it repeatedly, each time
-// with all agents that are members.
+// SilentAgents returns the agents that have been silent for the agent timeout. The leader calls it repeatedly, and each time passes
+// all agents that are cluster members.
 func (d *Driver) SilentAgents(now time.Time, members []string) (silent []string) {
 	heard := make(map[string]time.Time, len(members))
 	for _, id := range members {
@@ -54,8 +54,8 @@ func (d *Driver) Silence(now time.Time, id string) time.Duration {
 	return now.Sub(at)
 }
 
-// RaiseVersion returns the command that raises the cluster version once every voter supports the new one. Running agents of
-// an older build delay it by the agent timeout at most; after the raise they exit.
+// RaiseVersion returns the command that raises the cluster version once every voter supports the new one. Running agents of an
+// older build delay the command by at most the agent timeout, and exit once the version is raised.
 func (d *Driver) RaiseVersion(now time.Time, view *coordinator.View, voters, agents []string) *internalv1.Command {
 	c := view.ClusterVersionDue(voters)
 	if c == nil {
@@ -92,19 +92,20 @@ func (d *Driver) forgetNodes(now time.Time, view *coordinator.View) {
 }
 
 // A program that runs next to an agent connects its streams to that agent. While the agent is down, the streams use other nodes,
-// and they move back when it returns. Otherwise every upgrade of the agents would leave all streams on the voters. The temporary
-// hosts learn which agent each stream belongs to, and report that to the next leader.
+// and they move back when the agent returns. Otherwise every upgrade of the agents would leave all streams on the voters. The
+// temporary hosts learn which agent each stream belongs to, and report that to the next leader.
 
 // A beside value records the agent that last hosted a stream.
 type beside struct {
-	// name is the agent's name. Its id may change when it restarts.
+	// `name` is the agent's name. Unlike the name, the agent's id may change when the agent restarts.
 	name string
-	// The field at is when any node last reported the stream. The field left is when the stream left its agent.
+	// `at` is when any node last reported the stream. `left` is when the stream left its agent.
 	at, left time.Time
 }
 
-// Returns lists the streams of a node that should move back to their agent, which is available again. A client that cannot reach the agent
-// stays. Streams whose attempts would end with the move return at a checkpoint instead: see returnToAgents.
+// Returns lists the streams on a node that should move back to their agent because the agent is available again. A client that
+// cannot reach the agent stays where it is. If the move would end a stream's attempt, the stream returns at a checkpoint instead
+// (see returnToAgents).
 func (d *Driver) Returns(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
 	n := view.NodeRecord(node)
 	if n == nil {
@@ -121,7 +122,7 @@ func (d *Driver) Returns(now time.Time, view *coordinator.View, node string) (ou
 	for _, s := range d.reports[node].streams {
 		if n.Agent {
 			d.agents.beside[s.InstanceId] = beside{name: n.Name, at: now}
-			if now.Sub(d.spread.asked[s.InstanceId].at) >= moveTime { // until then its old node may still report it
+			if now.Sub(d.spread.asked[s.InstanceId].at) >= moveTime { // until then, the stream's old node may still report it
 				delete(d.spread.asked, s.InstanceId)
 			}
 			continue
@@ -146,7 +147,7 @@ func (d *Driver) Returns(now time.Time, view *coordinator.View, node string) (ou
 	return out
 }
 
-// Agents returns the streams of a node that belong to an agent, unless the node already reports that itself.
+// Agents returns the streams on a node that belong to an agent. It omits streams for which the node already reports the agent.
 func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 	for _, s := range d.reports[node].streams {
 		if was := d.agents.beside[s.InstanceId]; !was.left.IsZero() && was.name != s.Agent {
@@ -156,8 +157,8 @@ func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 	return out
 }
 
-// allBack reports whether the agents of all of a job's displaced streams have been back for the session timeout. Without this wait,
-// a rolling restart of the agents would restart a region once for each agent.
+// allBack reports whether every agent that a job's streams were displaced from has been back for at least the session timeout.
+// Without this wait, a rolling restart of the agents would restart a region once for each agent.
 func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool {
 	since := time.Time{}
 	for _, r := range d.reports {
@@ -178,7 +179,7 @@ func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool
 	return now.Sub(since) >= d.cfg.SessionTimeout
 }
 
-// agentNamed returns the agent of a stream, if the agent has reported since the stream left it.
+// agentNamed returns the agent that a stream belongs to, provided that the agent has reported since the stream left.
 func (d *Driver) agentNamed(now time.Time, view *coordinator.View, was beside) *internalv1.Node {
 	i := slices.IndexFunc(view.NodeRecords(), func(n *internalv1.Node) bool {
 		r := d.reports[n.NodeId]

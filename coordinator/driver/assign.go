@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// assign proposes streams for the subtasks that have none. A job starts only when every subtask has a slot. After that, subtasks
+// `assign` proposes streams for the subtasks that have none. A job starts only when every subtask has a slot. After that, subtasks
 // are assigned as slots become free, and a region is always assigned as a whole.
 func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	regions, alone := d.waiting(now, j, t)
@@ -42,8 +42,8 @@ func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job
 	}}}
 }
 
-// waiting lists the subtasks that may be assigned now: all subtasks, even finished ones, of each region that has no running
-// attempt, and the waiting subtasks outside regions.
+// `waiting` lists the subtasks that may be assigned now. `regions` holds all subtasks, even finished ones, of each region that has
+// no running attempt. `alone` holds the waiting subtasks outside regions.
 func (d *Driver) waiting(now time.Time, j *internalv1.Job, t *jobTimers) (regions [][]coordinator.SubtaskRef, alone []coordinator.SubtaskRef) {
 	due := func(v *internalv1.Vertex, st *internalv1.Subtask) bool {
 		waiting := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING
@@ -74,7 +74,7 @@ func (d *Driver) waiting(now time.Time, j *internalv1.Job, t *jobTimers) (region
 	return regions, alone
 }
 
-// enough reports whether there is a slot for every subtask of a job that begins.
+// `enough` reports whether there is a slot for every subtask of a job that is starting.
 func (d *Driver) enough(now time.Time, view *coordinator.View, j *internalv1.Job) bool {
 	for _, v := range j.Vertices {
 		if !v.SplitsRecorded && !j.Candidate {

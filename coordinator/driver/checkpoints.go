@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// checkpoint begins the next checkpoint, or aborts the pending one if it is time.
+// `checkpoint` begins the next checkpoint when it is due, or aborts the pending checkpoint when it has expired.
 func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	c, goesOn := j.Spec.Checkpoint, d.goesOn(now, view, j, t)
 	if p := j.Pending; p != nil {
@@ -51,8 +51,8 @@ func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1
 // cutTimeout is the savepoint timeout of a job without periodic checkpoints, which has no checkpoint timeout.
 const cutTimeout = 10 * time.Minute
 
-// expired returns why the pending checkpoint is to be aborted: it takes too long without progress, or it waits for a process
-// that is gone and had time to come back.
+// `expired` returns the reason to abort the pending checkpoint, if any. Either the checkpoint has taken too long without progress,
+// or it is waiting for a process that is gone and has had time to come back.
 func (d *Driver) expired(now time.Time, j *internalv1.Job, t *jobTimers) *holdfastv1.Error {
 	if t.pendingID != j.Pending.Id {
 		t.pendingID, t.pendingSince, t.aloneSince = j.Pending.Id, now, time.Time{}
@@ -75,8 +75,8 @@ func (d *Driver) expired(now time.Time, j *internalv1.Job, t *jobTimers) *holdfa
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
 }
 
-// stuck proposes to end an attempt that has been processing the same record for as long as the checkpoint was pending. It blames no
-// attempt while a host of the job is silent, because the attempt may be waiting for that host.
+// `stuck` proposes to end an attempt that has been processing the same record for as long as the checkpoint was pending. It blames
+// no attempt while one of the job's state hosts is silent, because the attempt may be waiting for that host.
 func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) (c *internalv1.Command) {
 	heard := true
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -111,7 +111,7 @@ func (d *Driver) Yield(jobID string, pending uint64) {
 	}
 }
 
-// yields reports whether the next periodic checkpoint must wait for a requested one.
+// `yields` reports whether the next periodic checkpoint must wait for a requested one.
 func (t *jobTimers) yields(now time.Time, j *internalv1.Job) bool {
 	if t.yieldAfter == 0 || j.NextCheckpointId != t.yieldAfter+1 {
 		return false
@@ -134,7 +134,7 @@ func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimer
 	}
 	after, ok := d.endOfInput(now, j)
 	if !ok || j.LatestCompleted > after {
-		return false // they are about to finish with this checkpoint
+		return false // the subtasks are about to finish with this checkpoint
 	}
 	pause := min(endRetry, time.Duration(j.Spec.Checkpoint.IntervalMs)*time.Millisecond)
 	if !t.endBegin.IsZero() && now.Sub(t.endBegin) < pause {
@@ -144,8 +144,8 @@ func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimer
 	return true
 }
 
-// endOfInput reports whether every running subtask has reached the end of its input. They all finish with the first checkpoint
-// whose id is greater than the result named after.
+// endOfInput reports whether every running subtask has reached the end of its input. The subtasks all finish with the first
+// checkpoint whose id is greater than `after`.
 func (d *Driver) endOfInput(now time.Time, j *internalv1.Job) (after uint64, ok bool) {
 	ok = true
 	running := false
@@ -164,7 +164,7 @@ func (d *Driver) endOfInput(now time.Time, j *internalv1.Job) (after uint64, ok 
 	return after, ok && running
 }
 
-// streamOf finds a subtask's stream in the report of its host, if that is fresh.
+// streamOf looks up a subtask's stream in its host's report, provided that the report is fresh.
 func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.OperatorStream {
 	r, known := d.reports[st.NodeId]
 	if !known || now.Sub(r.at) > d.cfg.NodeSilence {
@@ -186,7 +186,7 @@ func (d *Driver) goesOn(now time.Time, view *coordinator.View, j *internalv1.Job
 	return now.Sub(t.waitsSince) >= d.cfg.SessionTimeout && len(coordinator.StandIns(j, view.ClusterVersion())) > 0
 }
 
-// drain begins a checkpoint immediately, ignoring the interval and the minimum pause, if a stopping node waits for one.
+// `drain` begins a checkpoint immediately, ignoring the interval and the minimum pause, if a stopping node waits for one.
 func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	if !d.some.draining || j.Stopping || now.Sub(t.drainBegin) < drainRetry {
 		return nil
@@ -209,8 +209,8 @@ func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job,
 // drainRetry is the minimum time between two checkpoints that a job takes for a stopping node.
 const drainRetry = time.Second
 
-// ReportedFor is how long an attempt that reports each of its records waits for a checkpoint. Reporting is slow, and a checkpoint
-// ends it.
+// ReportedFor is how long an attempt that reports each of its records has to wait for a checkpoint. Per-record reporting is slow,
+// and a checkpoint ends the reporting.
 const ReportedFor = 30 * time.Second
 
 // anyReports reports whether any attempt of the job reports each record that it processes.

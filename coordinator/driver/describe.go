@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// unmatched returns the waiting subtasks of a job that would be left without a stream after all free streams were assigned.
+// `unmatched` returns the waiting subtasks of a job that would be left without a stream after all free streams were assigned.
 func (d *Driver) unmatched(now time.Time, view *coordinator.View, j *internalv1.Job) []coordinator.SubtaskRef {
 	var want []coordinator.SubtaskRef
 	done := coordinator.FinishedForGood(j)
@@ -29,7 +29,7 @@ func (d *Driver) unmatched(now time.Time, view *coordinator.View, j *internalv1.
 	return missing
 }
 
-// Missing describes the streams or operator code that a job is waiting for, or returns "" if it waits for nothing.
+// Missing describes the streams or operator code that a job is waiting for, or returns "" if the job is not waiting for anything.
 func (d *Driver) Missing(now time.Time, view *coordinator.View, jobID string) string {
 	j := view.JobRecord(jobID)
 	if j == nil || !coordinator.Assignable(j.Status) || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
@@ -72,7 +72,7 @@ func (d *Driver) anyStream(now time.Time, job string) bool {
 	return d.anyRuns(now, job, func(standby) bool { return true })
 }
 
-// anyRuns reports whether any stream of a job, busy or free, satisfies match.
+// anyRuns reports whether any stream of a job, busy or free, satisfies `match`.
 func (d *Driver) anyRuns(now time.Time, job string, match func(standby) bool) bool {
 	for node, r := range d.reports {
 		if now.Sub(r.at) > d.cfg.NodeSilence {
@@ -90,14 +90,14 @@ func (d *Driver) anyRuns(now time.Time, job string, match func(standby) bool) bo
 // A job whose operators run in several programs waits for all of them, so the description of a waiting job lists the programs that
 // are connected.
 
-// maxShownPrograms and maxShownUIDs limit the length of that list.
+// maxShownPrograms and maxShownUIDs limit the length of the list of connected programs.
 const maxShownPrograms, maxShownUIDs = 4, 4
 
 func elsewhere(j *internalv1.Job, uid string) bool {
 	return slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid && o.Elsewhere != nil })
 }
 
-// lacks returns the message that no connected program has the code of an operator.
+// `lacks` returns a message saying that no connected program contains the code of the given operator.
 func (d *Driver) lacks(now time.Time, j *internalv1.Job, uid string) string {
 	text := fmt.Sprintf("no process of the program has the operator %q", uid)
 	if elsewhere(j, uid) {
@@ -109,7 +109,7 @@ func (d *Driver) lacks(now time.Time, j *internalv1.Job, uid string) string {
 	return text + "; connected: " + d.connected(now, j.JobId)
 }
 
-// connected lists the connected programs of a job. Programs are distinguished by their operators.
+// `connected` lists the connected programs of a job. Programs are distinguished by their operators.
 func (d *Driver) connected(now time.Time, job string) string {
 	programs := map[string]map[string]bool{} // processes
 	d.anyRuns(now, job, func(s standby) bool {
@@ -140,7 +140,8 @@ func (d *Driver) connected(now time.Time, job string) string {
 	return strings.Join(all, "; ")
 }
 
-// keepFlows copies the flow statistics of the previous report to the streams of a new report, because hosts send them only once.
+// keepFlows copies the flow statistics of the previous report to the streams of a new report, because hosts send the statistics
+// only once.
 func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	for _, s := range streams {
 		if s.Flow == nil {
@@ -149,8 +150,8 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	}
 }
 
-// DescribeFlow adds to a job's description what hosts report about its processes and its subtasks' throughput, restores and uploads, and
-// updates its totals. A description without subtasks gets only the totals.
+// DescribeFlow adds the hosts' reports to a job's description: the job's processes, and the throughput, restores and uploads of its
+// subtasks. It also updates the job's totals. A description without subtasks gets only the totals.
 func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfastv1.JobDescription) {
 	if len(to.GetSubtasks()) > 0 {
 		to.Processes = d.describeProcesses(now, to)
@@ -178,7 +179,8 @@ func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfas
 	})
 }
 
-// flows returns a function that looks up the recently reported flow statistics of a running subtask, or nil.
+// `flows` returns a function that looks up the recently reported flow statistics of a running subtask. That function returns nil if
+// there are none.
 func (d *Driver) flows(now time.Time, j *internalv1.Job) func(*internalv1.Subtask) *holdfastv1.SubtaskFlow {
 	type attempt struct{ subtask, token uint64 }
 	flows := map[attempt]*holdfastv1.SubtaskFlow{}
@@ -200,8 +202,8 @@ func (d *Driver) flows(now time.Time, j *internalv1.Job) func(*internalv1.Subtas
 	}
 }
 
-// Totals returns the operator totals of all live jobs, by job name. They include what running attempts have
-// reported, unless d is nil, as on a node that does not lead.
+// Totals returns the operator totals of all live jobs, keyed by job name. The totals include the figures that running attempts have
+// reported, unless d is nil, as it is on a follower.
 func (d *Driver) Totals(now time.Time, view *coordinator.View) map[string][]*holdfastv1.OperatorTotals {
 	out := map[string][]*holdfastv1.OperatorTotals{}
 	for _, j := range view.JobRecords() {

@@ -38,26 +38,26 @@ type Config struct {
 	MaxBacklogBytes uint64
 }
 
-// DefaultConfig returns the limits of protocol.md.
+// DefaultConfig returns the time limits specified in protocol.md.
 func DefaultConfig() Config {
 	return Config{SessionTimeout: 15 * time.Second, ReconnectGrace: time.Second, NodeSilence: 2 * time.Second, KeepState: time.Hour, TakeOver: 30 * time.Second, Unattended: time.Minute, AgentTimeout: 10 * time.Minute,
 		ScaleUp: 10 * time.Second, ScaleDown: time.Minute}
 }
 
-// Driver is the leader's half of the coordinator. From the machine, the hosts' reports and the clock it derives the commands to propose next.
-// It holds only soft state, and each leader creates a new one. It is not safe for concurrent use.
+// Driver is the leader's half of the coordinator. From the machine, the hosts' reports and the clock it derives the commands to
+// propose next. It holds only soft state, and each leader creates a new Driver. It is not safe for concurrent use.
 type Driver struct {
 	cfg   Config
 	since time.Time // start of this leadership
-	// releases maps each connected release of an attached program to the time when it was first seen.
+	// `releases` maps each connected release of an attached program to the time when the release was first seen.
 	releases map[string]time.Time
 
 	reports  map[string]report     // by node
 	some     some                  // the rare kinds of entries that the reports contain
 	lookAt   time.Time             // time of the next search for lost subtasks; zero means immediately
-	missing  map[string]time.Time  // by session: when it first went unreported
+	missing  map[string]time.Time  // when each session first went unreported
 	jobs     map[string]*jobTimers // by job id
-	there    map[string]*presence  // the processes seen of each generation, by job id
+	there    map[string]*presence  // when each generation's processes were seen, by job id
 	quotasAt time.Time             // the time of the next check of the quotas
 	agents   agentWatch
 	spread   spread
@@ -65,8 +65,7 @@ type Driver struct {
 	processes knownProcesses
 }
 
-// The type some records which rare kinds of entries occur in any report, so that a step need not search for them once for every
-// job.
+// `some` records which rare kinds of entries occur in any report, so that a step need not search for them once for every job.
 type some struct{ exited, full, atEnd, draining bool }
 
 type report struct {
@@ -77,7 +76,7 @@ type report struct {
 	byJob       map[string][]*internalv1.OperatorStream
 	draining    bool
 	atEnd       bool                                // a subtask is at the end of its input
-	full        []string                            // jobs whose output asks for a checkpoint
+	full        []string                            // jobs whose buffered output calls for an early checkpoint
 	exited      []string                            // processes that a supervisor reported gone
 	inHand      map[string]*internalv1.RecordInHand // by session
 	stopped     []string                            // sessions that their clients closed on their own
@@ -85,8 +84,8 @@ type report struct {
 	memory      *internalv1.MemoryWarning           // nil: there is enough
 }
 
-// jobTimers are the timers of one job. They run on the leader's monotonic
-// clock, so that a jump of the wall clock moves none of them.
+// jobTimers holds the timers of one job. They run on the leader's monotonic clock, so that a jump of the wall clock moves none of
+// them.
 type jobTimers struct {
 	lastBegin    time.Time
 	pendingID    uint64
@@ -104,11 +103,11 @@ type jobTimers struct {
 	fits         fit
 	balance      balance
 	waitsSince   time.Time // when a subtask stopped running; zero if all are running
-	// progress holds the progress of restores and uploads, by subtask.
+	// `progress` holds the progress of restores and uploads, keyed by subtask.
 	progress map[uint64]progress
 }
 
-// New returns the driver for a new leadership. Every recorded subtask gets one session timeout to be reported.
+// New returns the driver for a newly elected leader. Every recorded subtask gets one session timeout to be reported.
 func New(cfg Config, now time.Time) *Driver {
 	// State that only an agent holds must be declared lost before the agent is removed.
 	cfg.AgentTimeout = max(cfg.AgentTimeout, cfg.SessionTimeout)
@@ -156,8 +155,7 @@ func (d *Driver) StandbySlots(now time.Time, view *coordinator.View, jobID strin
 	return len(d.standbys(now, view, jobID))
 }
 
-// Step returns the commands that are due. The caller proposes them, waits for
-// their results, and calls again.
+// Step returns the commands that are due. The caller proposes them, waits for their results, and calls Step again.
 func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Command {
 	var out []*internalv1.Command
 	out = append(out, d.generations(now, view)...)
@@ -217,7 +215,7 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 	return out
 }
 
-// forget drops the soft state of ended jobs once there are more entries than live jobs.
+// `forget` drops the soft state of ended jobs once there are more entries than live jobs.
 func (d *Driver) forget(view *coordinator.View, live int) {
 	if len(d.jobs) > live {
 		for id := range d.jobs {

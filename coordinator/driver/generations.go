@@ -16,7 +16,7 @@ import (
 // takeOverPause is how long a candidate waits after a refused take-over.
 const takeOverPause = 500 * time.Millisecond
 
-// generations proposes the commands that advance candidates and that handle generations without processes.
+// `generations` proposes the commands that advance candidates and that handle generations without processes.
 func (d *Driver) generations(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	if !view.Has(feature.TakeOver) {
 		return nil
@@ -40,8 +40,8 @@ func (d *Driver) generations(now time.Time, view *coordinator.View) (out []*inte
 	return out
 }
 
-// candidate advances a candidate's take-over. Once the candidate has a stream for each subtask, the active generation takes a final
-// checkpoint. If that is impossible or takes too long, the newest completed checkpoint is used.
+// `candidate` advances a candidate's take-over. Once the candidate has a stream for each subtask, the active generation takes a
+// final checkpoint. If that is impossible or takes too long, the newest completed checkpoint is used.
 func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internalv1.Job) *internalv1.Command {
 	old, t := view.JobRecord(next.ReplacesJobId), d.presenceOf(now, next.JobId)
 	if old == nil || coordinator.Ended(old.Status) {
@@ -76,7 +76,7 @@ func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internal
 	late := now.Sub(t.whole) >= d.cfg.TakeOver
 	switch {
 	case old.Stopping && !coordinator.IsCut(old.Pending):
-		return nil // it begins from the savepoint
+		return nil // the candidate starts from the savepoint
 	case late, next.FromTakeOver, !coordinator.AnyRuns(old) && !coordinator.IsCut(old.Pending): // no subtask is left to complete any other pending checkpoint
 		return &internalv1.Command{Command: &internalv1.Command_TakeOver{TakeOver: &internalv1.TakeOver{
 			JobId: next.JobId, ReplacesJobId: old.JobId, CheckpointId: old.LatestCompleted, TimeMs: now.UnixMilli(),
@@ -95,7 +95,7 @@ func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internal
 	}}}
 }
 
-// whole reports whether a candidate has all the streams that it needs. A candidate that rescales the job inherits the job's
+// `whole` reports whether a candidate has all the streams that it needs. A candidate that rescales the job inherits the job's
 // streams.
 func (d *Driver) whole(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	if next.Rescales {
@@ -104,14 +104,15 @@ func (d *Driver) whole(now time.Time, view *coordinator.View, old, next *interna
 	return d.enough(now, view, next)
 }
 
-// mayBeWhole is like whole, but treats every report as valid for the session timeout, as the driver does for running subtasks. A
-// busy host reports late. If each late report aborted the cut and restarted the wait for it, the candidate might never take over.
+// mayBeWhole is like `whole`, but treats every report as valid for the session timeout, as the driver does for running subtasks. A
+// busy host reports late. If each late report aborted the take-over checkpoint and restarted the wait for that checkpoint, the
+// candidate might never take over.
 func (d *Driver) mayBeWhole(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	return d.whole(now.Add(d.cfg.NodeSilence-d.cfg.SessionTimeout), view, old, next)
 }
 
-// attended checks whether the active generation has a process, and whether it fails its trial while the previous generation stands
-// by.
+// `attended` checks whether the active generation has a process. While the previous generation stands by, it also checks whether
+// the active generation is failing its trial.
 func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.Job) *internalv1.Command {
 	t := d.presenceOf(now, j.JobId)
 	gone := t.goneFor(now) >= d.cfg.Unattended
@@ -130,7 +131,7 @@ func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.J
 		return nil
 	}
 	reason, when := holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, "and had no checkpoint"
-	if !j.OnTrial { // its output is final, so the previous version needs its newest state
+	if !j.OnTrial { // the generation's output is final, so the previous version needs the newest state
 		if before.Unfit {
 			return nil
 		}
@@ -163,13 +164,13 @@ func (d *Driver) begunAt(now time.Time, j *internalv1.Job) (last int64) {
 
 // presence records when a leader has seen the processes of a generation.
 type presence struct {
-	since time.Time // when this leader looked first
+	since time.Time // when this leader first looked for the processes
 	seen  time.Time // when any had a stream
 	whole time.Time // when the candidate got a stream for each subtask, or zero
 	asked time.Time // when a command was last proposed for the candidate
 }
 
-// goneFor returns how long no process was seen.
+// goneFor returns the time since a process was last seen.
 func (p *presence) goneFor(now time.Time) time.Duration {
 	if p.seen.IsZero() {
 		return now.Sub(p.since)

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// findLostHomes proposes to declare node processes lost if they have been silent for the session timeout and hold the only copy of
-// some state. The commands are in the order of the subtasks that own the state.
+// findLostHomes proposes to declare a node process lost if it has been silent for the session timeout and holds the only copy of
+// some state. The commands are ordered by the subtasks that own the state.
 func (d *Driver) findLostHomes(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	type process struct{ node, incarnation string }
 	through := map[process]uint64{}
@@ -43,12 +43,12 @@ func (d *Driver) findLostHomes(now time.Time, view *coordinator.View) (out []*in
 	return out
 }
 
-// silent reports whether nothing was heard of a node for the session timeout.
+// `silent` reports whether a node has not reported for the session timeout.
 func (d *Driver) silent(now time.Time, node string) bool {
 	return d.unheard(now, node) >= d.cfg.SessionTimeout
 }
 
-// unheard returns how long this leader has had no report from a node.
+// `unheard` returns how long this leader has had no report from a node.
 func (d *Driver) unheard(now time.Time, node string) time.Duration {
 	if r, known := d.reports[node]; known {
 		return now.Sub(r.at)
@@ -90,7 +90,7 @@ func (d *Driver) waitForOthers(now time.Time, j *internalv1.Job) map[string]bool
 	return waits
 }
 
-// findLost proposes to mark the subtasks whose process is gone, those of a region together.
+// findLost proposes to mark subtasks as lost if their process is gone. The subtasks of a region are marked together.
 func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Command {
 	var out []*internalv1.Command
 	var regions map[uint32]*internalv1.LoseSubtask
@@ -166,12 +166,12 @@ func (d *Driver) findBack(now time.Time, j *internalv1.Job) []*internalv1.Comman
 	return out
 }
 
-// reported reports whether a fresh report of its host names a subtask's stream.
+// `reported` reports whether a subtask's stream appears in a fresh report from the subtask's host.
 func (d *Driver) reported(now time.Time, st *internalv1.Subtask) bool {
 	return d.streamOf(now, st) != nil
 }
 
-// lost returns why a running subtask counts as lost, or "" if it does not.
+// `lost` returns the reason why a running subtask counts as lost, or "" if the subtask is not lost.
 func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	st := ref.Subtask
 	r, fresh := d.reports[st.NodeId], d.fresh(now, st.NodeId)
@@ -200,13 +200,13 @@ func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	return ""
 }
 
-// fresh reports whether a host has reported recently.
+// `fresh` reports whether a host has reported recently.
 func (d *Driver) fresh(now time.Time, node string) bool {
 	r, known := d.reports[node]
 	return known && now.Sub(r.at) <= d.cfg.NodeSilence
 }
 
-// inHand returns the record that a subtask's attempt took last, or nil if the attempt does not report its records.
+// inHand returns the current record of a subtask's attempt, or nil if the attempt does not report its records.
 func (d *Driver) inHand(st *internalv1.Subtask) *internalv1.RecordInHand {
 	if x := d.reports[st.NodeId].inHand[st.SessionId]; x.GetFencingToken() == st.FencingToken {
 		return x

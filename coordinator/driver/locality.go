@@ -8,13 +8,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// match is a subtask with the slot that it is to get.
+// A match pairs a subtask with the slot that it will be assigned to.
 type match struct {
 	want coordinator.SubtaskRef
 	slot standby
 }
 
-// nearFiles swaps slots so that subtasks with much state start on the nodes that have their files (rule F5). Subtasks stay in their processes.
+// nearFiles swaps slots so that subtasks with large state start on the nodes that hold their files (rule F5). Subtasks stay in
+// their processes.
 func (s *slots) nearFiles(view *coordinator.View, matches []match) {
 	holders := make([]map[string]uint64, len(matches))
 	var large []int
@@ -29,7 +30,7 @@ func (s *slots) nearFiles(view *coordinator.View, matches []match) {
 	fits := func(x match, slot standby) bool {
 		return slot.ProcessId == x.slot.ProcessId && runs(slot, x.want) && mayHost(view, x.want, slot)
 	}
-	// Each swap raises the total of local bytes, so the loop ends.
+	// Each swap increases the total number of local bytes, so the loop terminates.
 	for swapped := true; swapped; {
 		swapped = false
 		for _, i := range large {
@@ -49,11 +50,11 @@ func (s *slots) nearFiles(view *coordinator.View, matches []match) {
 	}
 }
 
-// displacedSubtasks finds the subtask of a slot that has left its host, while the log still has it running there. It caches the running
-// subtasks by job and slot.
+// displacedSubtasks finds the subtask whose slot has left its host while the log still shows the subtask as running there. It
+// caches the running subtasks by job and slot.
 type displacedSubtasks map[string]map[string]*internalv1.Subtask
 
-// of returns the subtask that a free stream's slot left behind on another node, or nil.
+// `of` returns the subtask that a free stream's slot left behind on another node, or nil.
 func (d displacedSubtasks) of(view *coordinator.View, s *internalv1.OperatorStream, node string) *internalv1.Subtask {
 	if j := view.JobRecord(s.JobId); j != nil && d[s.JobId] == nil {
 		d[s.JobId] = map[string]*internalv1.Subtask{}
@@ -69,8 +70,8 @@ func (d displacedSubtasks) of(view *coordinator.View, s *internalv1.OperatorStre
 	return nil
 }
 
-// nearestHost returns the node that has most files of a subtask, apart from its host. It returns nil if the subtask is nil or has
-// little state.
+// nearestHost returns the node that holds most of a subtask's files, excluding the subtask's own host. It returns nil if the
+// subtask is nil or has little state.
 func nearestHost(view *coordinator.View, st *internalv1.Subtask, hosts []*internalv1.Node) (nearest *internalv1.Node) {
 	if st == nil {
 		return nil

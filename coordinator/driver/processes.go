@@ -13,8 +13,8 @@ import (
 // maxProcesses is how many processes fit into one generation of knownProcesses.
 const maxProcesses = 4096
 
-// knownProcesses remembers processes by their ids, also after they have ended. When the young generation is full it replaces the old one.
-// Hosts repeat the processes that are alive, so those are never forgotten for long.
+// knownProcesses remembers processes by their ids, even after they have ended. When the young generation is full, it replaces the
+// old one. Hosts report live processes repeatedly, so those processes are never forgotten for long.
 type knownProcesses struct {
 	young, old map[string]*holdfastv1.Process
 }
@@ -33,7 +33,8 @@ func (k *knownProcesses) note(streams []*internalv1.OperatorStream) {
 	}
 }
 
-// describeProcesses returns the connected processes of a job, and the known ones that its subtasks and exceptions name.
+// describeProcesses returns the connected processes of a job, and any other known processes that the job's subtasks and exceptions
+// refer to.
 func (d *Driver) describeProcesses(now time.Time, job *holdfastv1.JobDescription) []*holdfastv1.Process {
 	byID := map[string]*holdfastv1.Process{}
 	add := func(id string, otherwise *holdfastv1.Process) {

@@ -58,7 +58,7 @@ func (d *Driver) publisherNodes(now time.Time, view *coordinator.View) (out []*i
 	return out
 }
 
-// publisherLoad counts the sinks of each node.
+// publisherLoad counts the sinks that each node publishes.
 func publisherLoad(view *coordinator.View) map[string]int {
 	load := map[string]int{}
 	for _, j := range view.JobRecords() {
@@ -72,7 +72,7 @@ func publisherLoad(view *coordinator.View) map[string]int {
 }
 
 // choosePublisher returns the node that should publish a sink. It chooses an agent only if the agent hosts the subtask or no voter
-// is available, because other agents may not reach Kafka, and stop when their own program stops.
+// is available, because other agents may be unable to reach Kafka, and because they stop when their own program stops.
 func choosePublisher(nodes []*internalv1.Node, load map[string]int, host string) *internalv1.Node {
 	best := nodes[0]
 	for _, n := range nodes {

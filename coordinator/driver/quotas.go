@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// quotaEvery is how often the bytes of jobs are compared with their quotas.
+// quotaEvery is how often the byte usage of jobs is compared with their quotas.
 const quotaEvery = time.Second
 
 // Suspension returns the command that suspends a job for exceeding a limit, or nil if the job is not running. The command
@@ -31,14 +31,14 @@ func Suspension(view *coordinator.View, jobID string, why *holdfastv1.Error, tim
 	return c
 }
 
-// share is the amount of a resource that the jobs of one subject use.
+// A share is the amount of a resource used by the jobs of one quota subject (a job, a user or the cluster).
 type share struct {
 	*holdfastv1.Usage
-	// largest is the running job that uses most.
+	// `largest` is the running job that uses the most of the resource.
 	largest      *internalv1.Job
 	largestBytes uint64
-	// The field held is the amount that suspended jobs use. The field suspended counts the suspended jobs that use a noticeable
-	// part of it.
+	// `held` is the amount that suspended jobs use. `suspended` counts the suspended jobs that use a noticeable part of that
+	// amount.
 	held      uint64
 	suspended int
 }
@@ -67,7 +67,7 @@ func (d *Driver) enforceQuotas(now time.Time, view *coordinator.View) []*interna
 	return out
 }
 
-// shares adds up a resource for each subject that has a limit: jobs first, then users, then the cluster.
+// `shares` sums the usage of a resource for each subject that has a limit: jobs first, then users, then the cluster.
 func shares(view *coordinator.View, r holdfastv1.Resource) []*share {
 	var jobs, users, cluster []*share
 	bySubject := map[string]*share{}
@@ -113,7 +113,7 @@ func (s *share) add(j *internalv1.Job, used uint64) {
 	}
 }
 
-// exceeded returns the error that suspends the largest job.
+// `exceeded` returns the error that suspends the largest job.
 func (s *share) exceeded() *holdfastv1.Error {
 	what, remedy := "of checkpoints and output in the storage", "Keep less state, or fewer checkpoints"
 	if s.Resource == holdfastv1.Resource_RESOURCE_LOG_BYTES {

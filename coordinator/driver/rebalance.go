@@ -13,10 +13,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask that changes its process begins a new attempt. So does a subtask that changes its node, if its attempt is bound to its
-// stream. The driver plans such moves for a periodic checkpoint. The subtasks pause at its barrier and end when it completes
-// (drain.go). Then their streams change nodes, and the subtasks are assigned as planned. So no attempt is lost and no record is
-// processed again.
+// A subtask that changes its process begins a new attempt. So does a subtask that changes its node while its attempt is bound to
+// its stream. The driver plans such moves for a periodic checkpoint. The subtasks pause at the checkpoint's barrier, and end when
+// the checkpoint completes (drain.go). Then their streams change nodes, and the subtasks are assigned as planned. So no attempt is
+// lost and no record is processed again.
 
 const (
 	// watchEvery is how often the driver looks for new processes of a job.
@@ -24,38 +24,40 @@ const (
 	// askAgain is the delay before a stream that has not moved is asked a second time, because the answer to its host's report may
 	// have been lost.
 	askAgain = time.Second
-	// pauseSlack is how many more streams a node may have than another one before a job pauses only to spread its output or its exchange.
+	// pauseSlack is the largest tolerated difference between the stream counts of two nodes. Beyond it, a job pauses even if the
+	// only gain is to spread its output or its exchange.
 	pauseSlack = 8
 )
 
-// balance is what the driver remembers to balance one job.
+// A balance holds the driver's state for balancing one job.
 type balance struct {
-	// processes holds the processes that had streams at the last check, and watched is the time of that check. joined is when the
-	// newest process was first seen.
+	// `processes` holds the processes that had streams at the last check, and `watched` is the time of that check. `joined` is when
+	// the newest process was first seen.
 	processes       map[string]bool
 	watched, joined time.Time
-	// unreachable holds the node processes that a stream of the job failed to reach, by node id and incarnation.
+	// `unreachable` holds the node processes that a stream of the job failed to reach, by node id and incarnation.
 	unreachable map[string]bool
 	plan        *plan
-	// ended is when the last plan ended.
+	// `ended` is when the last plan ended.
 	ended time.Time
 }
 
-// plan says where subtasks continue after a checkpoint.
+// A plan says where subtasks continue after a checkpoint.
 type plan struct {
 	checkpoint uint64
-	// slots maps each subtask to the instance id of its new slot. The field to maps each moving slot to its new node.
+	// `slots` maps each subtask to the instance id of its new slot. `to` maps each moving slot to its new node.
 	slots map[uint64]string
 	to    map[string]*internalv1.Node
-	// busy records, for each slot that gains or loses a subtask, whether it will have a subtask afterwards.
+	// `busy` records, for each slot that gains or loses a subtask, whether it will have a subtask afterwards.
 	busy map[string]bool
-	// asked counts how often each slot was asked to move.
+	// `asked` counts how many times each slot was asked to move.
 	asked map[string]int
-	// since is when the checkpoint completed or a stream was last asked to move; zero while the checkpoint is pending.
+	// `since` is when the checkpoint completed, or when a stream was last asked to move. It is zero while the checkpoint is
+	// pending.
 	since time.Time
 }
 
-// place pairs a running subtask with the stream that is to run it.
+// A place pairs a running subtask with the stream that will run it.
 type place struct {
 	coordinator.SubtaskRef
 	stream standby
@@ -120,7 +122,8 @@ func (d *Driver) planMoves(now time.Time, view *coordinator.View, j *internalv1.
 	return moving
 }
 
-// places lists the subtasks that may move. A region is left out unless all of it runs and has more input to read.
+// `places` lists the subtasks that may move. A region is left out unless all of its subtasks are running and have more input to
+// read.
 func (d *Driver) places(now time.Time, j *internalv1.Job) (out []place) {
 	fixed := map[uint32]bool{}
 	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
@@ -209,7 +212,7 @@ func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balan
 	if !slices.ContainsFunc(places, func(x place) bool {
 		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)
 	}) {
-		return // the usual case, for which the streams of all jobs need not be counted
+		return // in this usual case, there is no need to count the streams of all jobs
 	}
 	hosts, room := d.settledHosts(now, view), maxMoves
 	load, _ := d.loads(now, view, hosts)
@@ -239,8 +242,8 @@ func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balan
 	}
 }
 
-// ownSlack returns the imbalance that is not worth a pause of this subtask. State on a host weighs more than output does, unless a whole
-// region would pause for it.
+// ownSlack returns the largest imbalance that does not justify pausing this subtask. State on a state host weighs more than output
+// does, unless the move would pause a whole region.
 func ownSlack(x place) int {
 	if coordinator.OnHost(x.Job) && x.Vertex.Region == 0 {
 		return 1

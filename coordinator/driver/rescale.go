@@ -36,8 +36,9 @@ func (d *Driver) missingAt(now time.Time, view *coordinator.View, old, next *int
 	return missing
 }
 
-// offers returns the slots that the processes will offer after a rescale, each represented by a stream of its process. The
-// streams that a node opens for a process have that process's id but other operators, so they are counted apart.
+// `offers` returns the slots that the processes will offer after a rescale. Each slot is represented by one of its process's
+// streams. The streams that a node opens for a process carry that process's id but run other operators, so they are counted
+// separately.
 func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby) {
 	type offerer struct{ process, operators string }
 	byProcess := map[offerer][]standby{}
@@ -61,8 +62,8 @@ func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby
 	return out
 }
 
-// slotsOf returns how many slots a process will offer when the job has need subtasks. Older clients do not report whether their
-// slot count is fixed; it is taken as fixed if they offer fewer slots than the job has subtasks.
+// slotsOf returns how many slots a process will offer when the job has `need` subtasks. Older clients do not report whether their
+// slot count is fixed; the count is assumed to be fixed if they offer fewer slots than the job has subtasks.
 func slotsOf(streams []standby, had, need int) int {
 	switch n := streams[0].TaskSlots; {
 	case n == nil && len(streams) < had:
@@ -89,13 +90,13 @@ func (d *Driver) ShortOf(now time.Time, view *coordinator.View, jobID string, ov
 // processes. The parallelism changes only after the number of slots has differed for a while, so that a rolling deployment causes
 // at most one rescale.
 
-// fit records a parallelism that the slots of a job allow, and since when they have allowed it.
+// A fit records a parallelism that the slots of a job allow, and since when they have allowed it.
 type fit struct {
 	parallelism uint32
 	since       time.Time
 }
 
-// autoscale proposes to rescale a job whose processes have had slots for another parallelism for long enough.
+// autoscale proposes to rescale a job once its slots have allowed a different parallelism for long enough.
 func (d *Driver) autoscale(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	if !t.mayScale {
 		return nil
@@ -127,7 +128,8 @@ func (d *Driver) autoscale(now time.Time, view *coordinator.View, j *internalv1.
 	}}}
 }
 
-// isAuto reports whether an operator's parallelism follows the number of slots. It does not if the user has overridden it.
+// isAuto reports whether an operator's parallelism follows the number of slots. It returns false if the user has overridden the
+// parallelism.
 func isAuto(j *internalv1.Job, o *holdfastv1.Operator) bool {
 	if !o.AutoParallelism {
 		return false
@@ -168,8 +170,8 @@ func autoOverrides(j *internalv1.Job, parallelism uint32) (out []*holdfastv1.Par
 	return out
 }
 
-// fitting returns the highest parallelism that a job's slots and quotas allow, or 0 if the job has no process. A process without a
-// fixed slot count offers one slot for each chain, so the parallelism equals the number of processes.
+// `fitting` returns the highest parallelism that a job's slots and quotas allow, or 0 if the job has no process. A process without
+// a fixed slot count offers one slot for each chain, so the parallelism equals the number of processes.
 func (d *Driver) fitting(now time.Time, view *coordinator.View, j *internalv1.Job) uint32 {
 	fixed, processes := 0, map[string]int{}
 	for _, r := range d.reports {

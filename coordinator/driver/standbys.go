@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// standbys returns a job's free streams on hosts that have reported recently, sorted by node and session. A slot runs at most one
+// `standbys` returns a job's free streams on hosts that have reported recently, sorted by node and session. A slot runs at most one
 // subtask, so the other streams of a busy slot are left out: they come from a dead host's last report, or have not resumed yet.
 func (d *Driver) standbys(now time.Time, view *coordinator.View, jobID string) []standby {
 	var out []standby
@@ -42,7 +42,7 @@ func (d *Driver) standbys(now time.Time, view *coordinator.View, jobID string) [
 type standby struct {
 	node, incarnation string
 	*internalv1.OperatorStream
-	// outdated is set if a newer release of the same attached program also has free streams.
+	// `outdated` is set if a newer release of the same attached program also has free streams.
 	outdated bool
 }
 
@@ -60,11 +60,11 @@ func compareStrings(a1, b1, a2, b2 string) int {
 	return 0
 }
 
-// slots holds the free streams, and counts the subtasks that each process has been given.
+// `slots` holds the free streams, and counts the subtasks that each process has been given.
 type slots struct {
 	free []standby
 	load map[string]int
-	// planned has the instance id of the slot that a subtask is to move to.
+	// `planned` maps a subtask to the instance id of the slot that the subtask should move to.
 	planned map[uint64]string
 }
 
@@ -72,8 +72,8 @@ func newSlots(free []standby) *slots { return &slots{free: free, load: map[strin
 
 func (s *slots) copy() *slots { return &slots{slices.Clone(s.free), maps.Clone(s.load), s.planned} }
 
-// before reports whether x is a better choice than y. It prefers the newer release, then the program with fewer operators, since
-// other subtasks may need the program with more, and then the process with fewer subtasks.
+// `before` reports whether x is a better choice than y. It prefers the newer release, then the program with fewer operators, and
+// then the process with fewer subtasks. A program with more operators is saved for subtasks that may need it.
 func (s *slots) before(x, y standby) bool {
 	if x.outdated != y.outdated {
 		return y.outdated
@@ -84,8 +84,8 @@ func (s *slots) before(x, y standby) bool {
 	return s.load[x.ProcessId] < s.load[y.ProcessId]
 }
 
-// pick matches subtasks with streams. A subtask gets its previous or planned slot if possible, and otherwise the best free one.
-// missing lists the subtasks that got none.
+// `pick` matches subtasks with streams. A subtask gets its previous or planned slot if possible, and otherwise the best free one.
+// `missing` lists the subtasks that got none.
 func (s *slots) pick(view *coordinator.View, want []coordinator.SubtaskRef) (out []*internalv1.AssignTarget, missing []coordinator.SubtaskRef) {
 	var matches []match
 	for _, w := range want {
@@ -124,8 +124,8 @@ func (s *slots) pick(view *coordinator.View, want []coordinator.SubtaskRef) (out
 	return out, missing
 }
 
-// runs reports whether a stream can run a subtask. Its program must have the code, and its client must support exchanges and event
-// time if the subtask uses them.
+// `runs` reports whether a stream can run a subtask. The stream's program must contain the code, and its client must support
+// exchanges and event time if the subtask uses them.
 func runs(s standby, w coordinator.SubtaskRef) bool {
 	return coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) && (w.Vertex.Region == 0 || s.AcceptsEdges) && (s.AcceptsTime || !coordinator.EventTime(w.Job.Spec))
 }

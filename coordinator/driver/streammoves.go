@@ -22,26 +22,26 @@ const (
 	stayTime = 10 * time.Minute
 )
 
-// asked records a request that the stream of a slot move to another node.
+// `asked` records a request that the stream of a slot move to another node.
 type asked struct {
 	at time.Time
 	to string
 }
 
-// spread is what the driver remembers of moves.
+// `spread` holds the driver's state for moving streams between nodes.
 type spread struct {
 	asked  map[string]asked     // by instance id
 	looked map[string]time.Time // by node
-	// excess holds, for each overloaded node, how many more busy streams it had than the emptiest node.
+	// `excess` holds, for each overloaded node, how many more busy streams it had than the emptiest node.
 	excess map[string]int
-	// hosts identifies the node processes that streams may move to, and since is when that set last changed.
+	// `hosts` identifies the set of node processes that streams may move to. `since` is when that set last changed.
 	hosts string
 	since time.Time
 }
 
-// Moves returns the streams of a node that should move, so that all nodes have about equally many working streams and
-// standbys. It waits until the set of nodes has been stable for the session timeout, or streams would move repeatedly during
-// a rolling restart.
+// Moves returns the streams of a node that should move, so that all nodes have about the same number of working streams and
+// standbys. It waits until the set of nodes has been stable for the session timeout, because otherwise streams would move
+// repeatedly during a rolling restart.
 func (d *Driver) Moves(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
 	out = d.plannedMoves(now, view, node)
 	hosts := d.settledHosts(now, view)
@@ -106,7 +106,7 @@ func (d *Driver) settledHosts(now time.Time, view *coordinator.View) []*internal
 	return hosts
 }
 
-// loads counts the busy and the free streams of each node, as if all requested and planned moves had happened.
+// `loads` counts the busy and the free streams of each node, as if all requested and planned moves had happened.
 func (d *Driver) loads(now time.Time, view *coordinator.View, hosts []*internalv1.Node) (running, standby map[string]int) {
 	for id, a := range d.spread.asked {
 		if now.Sub(a.at) > stayTime {
@@ -143,7 +143,7 @@ func leastLoaded(hosts []*internalv1.Node, load map[string]int) *internalv1.Node
 	return slices.MinFunc(hosts, func(a, b *internalv1.Node) int { return load[a.NodeId] - load[b.NodeId] })
 }
 
-// slack returns how many more streams a node may have than another: a quarter of the average per node. Exact balance is not
+// `slack` returns how many more streams a node may have than another: a quarter of the average per node. Exact balance is not
 // worthwhile, because jobs come and go and each move has a cost.
 func slack(load map[string]int, hosts int) int {
 	all := 0
@@ -153,13 +153,14 @@ func slack(load map[string]int, hosts int) int {
 	return max(1, all/hosts/4)
 }
 
-// onItsWay reports whether a stream at a node was asked to go to another one, and may still do so.
+// onItsWay reports whether a stream on the given node was asked to move to another node, and may still do so.
 func (d *Driver) onItsWay(now time.Time, s *internalv1.OperatorStream, node string) bool {
 	a, ok := d.spread.asked[s.InstanceId]
 	return ok && a.to != node && now.Sub(a.at) < moveTime && d.fresh(now, a.to)
 }
 
-// staying leaves out the streams that are about to end because they move. An attempt that began on one could be lost with it.
+// `staying` filters out the streams that are about to end because they are moving. An attempt that began on such a stream could be
+// lost with it.
 func (d *Driver) staying(now time.Time, free []standby) []standby {
 	return slices.DeleteFunc(free, func(s standby) bool { return d.onItsWay(now, s.OperatorStream, s.node) })
 }

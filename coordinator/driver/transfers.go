@@ -14,14 +14,14 @@ import (
 // Restores and uploads take as long as they need, provided that they make progress (rules L1 and L2 of
 // docs/model). Hosts report their progress with their streams, so a new leader learns it too.
 
-// progress is the progress that a leader has seen in a subtask's restore or upload.
+// `progress` records how far a subtask's restore or upload has advanced, as seen by the leader.
 type progress struct {
 	token, checkpoint uint64 // checkpoint is 0 for a restore
 	steps             uint64
 	at                time.Time // when the count of steps last changed, or when this leader first looked
 }
 
-// transferOf returns what the host of a subtask has lately reported of its restore or upload, or nil.
+// transferOf returns the host's recent report on a subtask's restore or upload, or nil if there is none.
 func (d *Driver) transferOf(now time.Time, st *internalv1.Subtask) *internalv1.StreamTransfer {
 	if x := d.streamOf(now, st).GetTransfer(); x != nil && x.FencingToken == st.FencingToken {
 		return x
@@ -29,8 +29,8 @@ func (d *Driver) transferOf(now time.Time, st *internalv1.Subtask) *internalv1.S
 	return nil
 }
 
-// idleFor returns how long this leader has seen no progress of a subtask in its upload for a checkpoint, or
-// in its restore if checkpoint is 0.
+// idleFor returns how long this leader has seen no progress in a subtask's upload for the given checkpoint. If `checkpoint` is 0,
+// it looks at the subtask's restore instead.
 func (d *Driver) idleFor(now time.Time, t *jobTimers, st *internalv1.Subtask, checkpoint uint64) time.Duration {
 	p := t.progress[st.Id]
 	if p.token != st.FencingToken || p.checkpoint != checkpoint {
@@ -49,9 +49,8 @@ func (d *Driver) idleFor(now time.Time, t *jobTimers, st *internalv1.Subtask, ch
 	return now.Sub(p.at)
 }
 
-// uploadsProceed reports whether the pending checkpoint waits only for subtasks whose uploads have made
-// progress within the timeout. To abort such a checkpoint would not help: the next one has at least as
-// much to upload.
+// uploadsProceed reports whether the pending checkpoint waits only for subtasks whose uploads have made progress within the
+// timeout. Aborting such a checkpoint would not help: the next one has at least as much to upload.
 func (d *Driver) uploadsProceed(now time.Time, j *internalv1.Job, t *jobTimers, timeout time.Duration) bool {
 	if !coordinator.OnHost(j) {
 		return false
@@ -69,7 +68,7 @@ func (d *Driver) uploadsProceed(now time.Time, j *internalv1.Job, t *jobTimers, 
 	return proceed
 }
 
-// leastRestorePatience is how long a restore may always be without progress, however short the checkpoint timeout is.
+// leastRestorePatience is the minimum time that a restore may go without progress, however short the checkpoint timeout is.
 const leastRestorePatience = time.Minute
 
 // stalledRestore proposes to end an attempt whose restore has made no progress for as long as the job would wait for checkpoints.

@@ -4,8 +4,8 @@
 // therefore uses a new feature only after the cluster version shows that all voters support it.
 package feature
 
-// Feature is a behaviour that came with a cluster version. Its value is that version, so two features of
-// one version are equal. The value of a released feature never changes.
+// Feature is a behaviour that was introduced in a cluster version. Its value is that version, so two features of one version are
+// equal. The value of a released feature never changes.
 type Feature uint32
 
 // EnabledAt reports whether a cluster at the given version may use the feature.
@@ -16,22 +16,22 @@ func (f Feature) Version() uint32 { return uint32(f) }
 
 // The features, in the order of their cluster versions.
 const (
-	NormalizedSpecs   Feature = 2 // the node that receives a request checks and normalizes it, not the state machine
-	VertexIDs         Feature = 2 // records of vertices have their own ids
-	UncomparedTexts   Feature = 2 // replicas are compared without the texts of errors
+	NormalizedSpecs   Feature = 2 // a specification is checked and normalized by the receiving node, not by the state machine
+	VertexIDs         Feature = 2 // vertex records have their own ids
+	UncomparedTexts   Feature = 2 // replica comparison ignores error messages
 	TopicIdentity     Feature = 3 // positions and markers name their Kafka cluster and topic by id
 	PartitionChecks   Feature = 3 // added partitions and gaps in offsets suspend a job until the user accepts them
 	EndedNames        Feature = 3 // the name of an ended job outlives its record
 	IdleSavepoints    Feature = 3 // a job that is not running can take a savepoint
 	OutputDecisions   Feature = 3 // sinks can be redirected, and unpublished output can be discarded
-	FewerEmptyUnits   Feature = 3 // a sink with a backlog gets no further empty units of output
+	FewerEmptyUnits   Feature = 3 // a sink with a backlog gets no further empty output units
 	SinkPartitioners  Feature = 3 // exactly-once sinks have a choice of partitioners
 	LeavePartitioning Feature = 3 // co-partitioned state can be restored into a job that hashes its keys
 	RestoreFailures   Feature = 3 // a claimed snapshot survives a job that fails before it starts
 	TakeOver          Feature = 4 // a new version of a program takes over its running job
 	KeptState         Feature = 4 // an ended job keeps its state, and the next job can continue from it
-	WaitingSavepoints Feature = 4 // savepoints of jobs that wait for processes or take no checkpoints
-	SeekSources       Feature = 4 // sources can be moved to other positions, and notice that their topic has moved
+	WaitingSavepoints Feature = 4 // jobs that wait for processes or take no checkpoints can take savepoints
+	SeekSources       Feature = 4 // sources can seek to other positions, and detect that their topic has moved
 	FailedRecords     Feature = 4 // records that fail or end attempts are identified, and can suspend the job
 	StateMigration    Feature = 4 // states can change their types in a restore
 	DeclaredKeyTypes  Feature = 4 // inputs declare the type of their keys
@@ -39,7 +39,7 @@ const (
 	Exchange          Feature = 5 // records move between subtasks
 	LiveRescale       Feature = 6 // jobs are rescaled while they run; checkpoints count their records in flight
 	SeparatePrograms  Feature = 6 // operators can start a new chain or run in another program
-	Agents            Feature = 6 // nodes without a vote join and leave
+	Agents            Feature = 6 // non-voting nodes can join and leave
 	StateByEntry      Feature = 6 // large lists and maps are stored entry by entry
 	EventTime         Feature = 6 // watermarks and timers
 	ManagedTopics     Feature = 6 // the cluster deletes the topics that it created for a job
@@ -47,10 +47,10 @@ const (
 	RecordedKeyTypes  Feature = 6 // checkpoints record the type of each operator's keys
 	FatalAfterEdges   Feature = 6 // records that end attempts are also identified downstream of an exchange
 	PurgeGenerations  Feature = 6 // purging a job also drops the state of the jobs that it replaced
-	AccessRules       Feature = 7 // rules say who may do what
+	AccessRules       Feature = 7 // access rules control who may do what
 	Draining          Feature = 7 // subtasks leave a stopping node at a checkpoint
 	WatermarkLinks    Feature = 7 // watermarks of sources can be aligned, or follow a sink
-	DataTime          Feature = 8 // data time travels with the watermark, and strict time
+	DataTime          Feature = 8 // data time travels with the watermark; strict time is supported
 	WindowDefinitions Feature = 8 // job specifications describe their windows and joins
 	OperatorTotals    Feature = 8 // checkpoints hold the counters of operators
 	Quotas            Feature = 8 // jobs have owners and quotas
@@ -59,23 +59,23 @@ const (
 	HostRestores      Feature = 8 // subtasks wait for their hosts to restore state
 	LostHostLimit     Feature = 8 // a job is suspended if it repeatedly loses its hosts without progress
 	MemorySuspension  Feature = 8 // a node without enough memory suspends a job on any backend
-	CancelByName      Feature = 8 // a cancellation by name follows a take-over
+	CancelByName      Feature = 8 // cancelling a job by name also reaches the job that has taken over from it
 	ReorderedInputs   Feature = 8 // records in flight follow an input whose position in the operator has changed
 	IncrementalFiles  Feature = 8 // checkpoints are incremental by default
 	Connectors        Feature = 9 // sources and sinks other than Kafka, and permissions for their locations
 	Packs             Feature = 9 // waiting output is packed, and limited by its size
 
-	SharedFiles          Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers
-	AutoBackend          Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves open
+	SharedFiles          Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers are supported
+	AutoBackend          Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves unspecified
 	UserSnapshotFailures Feature = 10 // a checkpoint failure in user code is recorded as an exception of the class USER, with its stack
 
 	Withdrawals     Feature = 11 // provisional results can be withdrawn
-	KeptWindows     Feature = 11 // the end of the input keeps windows for a next run, and late outputs follow data time
-	TimedWindows    Feature = 11 // windows of event time over files without a time are refused
-	CalendarWindows Feature = 11 // windows of months, quarters and years
+	KeptWindows     Feature = 11 // windows are kept for a later run when the input ends, and late outputs follow data time
+	TimedWindows    Feature = 11 // event-time windows over files without timestamps are refused
+	CalendarWindows Feature = 11 // windows can span months, quarters and years
 	Readings        Feature = 11 // jobs remember where they began to read records again
 	RejectedTotals  Feature = 11 // rows that a sink rejects count in the totals
-	WindowTrials    Feature = 11 // the trial of a new version lasts until its windows have results
-	ConnectorTraits Feature = 11 // specifications have the traits of their connectors, and nodes advertise their connectors
+	WindowTrials    Feature = 11 // the trial of a new version lasts until its windows have emitted results
+	ConnectorTraits Feature = 11 // specifications include the traits of their connectors, and nodes advertise their connectors
 	SettlesReplaced Feature = 11 // the files of a replaced job are deleted even if that job completed no checkpoint
 )

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// backends maps each accepted name of a built-in backend to its canonical name. Other names refer to custom backends that the nodes
-// were built with.
+// `backends` maps each accepted name of a built-in backend to its canonical name. Other names refer to custom backends that the
+// nodes were built with.
 var backends = map[string]string{
 	"": coordinator.MemoryBackend, coordinator.MemoryBackend: coordinator.MemoryBackend, "jobmanager": coordinator.MemoryBackend,
 	"filesystem": "filesystem", "hashmap": "filesystem", "rocksdb": "rocksdb",
@@ -38,7 +38,7 @@ func normalizeBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		return invalid("state_backend.name", fmt.Sprintf("the state backend name %s must have 1 to 128 of the characters A-Z a-z 0-9 . _ -, and start with a letter", coordinator.Quote(b.Name)))
 	}
 	if b.Name != coordinator.MemoryBackend {
-		b.MemoryMaxSize = 0 // only the memory backend uses it, so it must not make specifications differ
+		b.MemoryMaxSize = 0 // only the memory backend uses this setting, so it must not make specifications differ
 		return checkOptions(b)
 	}
 	b.Options = nil

@@ -9,18 +9,19 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file has the defaults that depend on the cluster or on earlier jobs (feature.AutoBackend). submitted is always the specification as
-// the program sent it, and spec its normalized form.
+// This file applies the defaults that depend on the cluster or on earlier jobs (feature.AutoBackend). Throughout, `submitted` is
+// the specification as the program sent it, and `spec` is its normalized form.
 
 // manyKeyGroups is the max parallelism of a new job on rocksdb. Its 30 divisors let most parallelisms share the state evenly.
 const manyKeyGroups = 720
 
-// namesBackend reports whether a program has chosen its backend. A limit for the memory backend counts as choosing that one.
+// namesBackend reports whether a program has chosen its backend. Setting a limit for the memory backend counts as choosing that
+// backend.
 func namesBackend(submitted *holdfastv1.JobSpec) bool {
 	return submitted.GetStateBackend().GetName() != "" || submitted.GetStateBackend().GetMemoryMaxSize() != 0
 }
 
-// TakesDirectory reports whether a program leaves the directory of its checkpoints to the cluster.
+// TakesDirectory reports whether a program leaves the choice of its checkpoint directory to the cluster.
 func TakesDirectory(submitted *holdfastv1.JobSpec) bool {
 	c := submitted.GetCheckpoint()
 	namesMemory := namesBackend(submitted) && backends[submitted.StateBackend.Name] == coordinator.MemoryBackend
@@ -31,8 +32,8 @@ func checkpointsToFiles(s *holdfastv1.JobSpec) bool {
 	return s.GetCheckpoint().GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 }
 
-// ChooseBackend fills in the backend, and the key groups of a job that starts without state. The parameter continued is the job
-// whose state it takes, or nil. hasRocksDB says whether all nodes have that backend.
+// ChooseBackend fills in a job's backend. For a job that starts without state, it also fills in the key groups. `continued` is the
+// job whose state the new job takes over, or nil. hasRocksDB says whether all nodes support the rocksdb backend.
 func ChooseBackend(spec, submitted, continued *holdfastv1.JobSpec, hasRocksDB bool) {
 	// A node without a default directory must not move large state into the log.
 	if TakesDirectory(submitted) && !checkpointsToFiles(spec) && checkpointsToFiles(continued) && continued.StateBackend.Name == coordinator.RocksDBBackend {
@@ -52,8 +53,8 @@ func ChooseBackend(spec, submitted, continued *holdfastv1.JobSpec, hasRocksDB bo
 	}
 }
 
-// KeyGroupsBeside returns the number of key groups for an operator that is added to existing ones. It gets the same default as they
-// did, because the operators of a chain share their key groups.
+// KeyGroupsBeside returns the number of key groups for an operator that is added to existing ones. The new operator gets the same
+// default as they did, because the operators of a chain share their key groups.
 func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
 	has := func(groups uint32) bool {
 		return slices.ContainsFunc(others, func(o *holdfastv1.Operator) bool { return o.GetMaxParallelism() == groups })
@@ -64,8 +65,8 @@ func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
 	return defaultMaxParallelism
 }
 
-// InheritKeyGroups gives each operator without a declared max parallelism the max parallelism that it had in the earlier job. An
-// operator that has more subtasks than that gets more key groups, and a later check then refuses its state.
+// InheritKeyGroups gives each operator without a declared max parallelism the max parallelism that the operator had in the earlier
+// job. An operator that has more subtasks than that gets more key groups, and a later check then refuses its state.
 func InheritKeyGroups(spec, submitted *holdfastv1.JobSpec, was []*holdfastv1.Operator) {
 	for i, o := range spec.Operators {
 		if submitted.Operators[i].MaxParallelism != 0 {
@@ -79,7 +80,7 @@ func InheritKeyGroups(spec, submitted *holdfastv1.JobSpec, was []*holdfastv1.Ope
 	}
 }
 
-// WithDefaultsOf returns a copy of spec in which the settings that the request leaves open are those of another job.
+// WithDefaultsOf returns a copy of `spec` in which the settings that the request leaves unspecified are taken from `other`.
 func WithDefaultsOf(spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, other *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	spec = proto.CloneOf(spec)
 	if !namesBackend(r.Spec) && mayBeDefault(other) {

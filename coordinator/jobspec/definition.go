@@ -74,8 +74,9 @@ func dropDefinitions(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepUndefined removes withdrawals from a specification, or all window and join definitions, if it then equals the running job's. A
-// process that reconnects after a cluster upgrade thus joins its job, instead of replacing it with a new version.
+// KeepUndefined removes the withdrawal settings, or all window and join definitions, from a specification if that makes it equal to
+// the running job's specification. A process that reconnects after a cluster upgrade thus joins its job, instead of replacing the
+// job with a new version.
 func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	if coordinator.SameShape(s, running) {
 		return s
@@ -91,7 +92,7 @@ func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 }
 
 // DropUnrestored removes the states that a program declares only in order to convert them, unless the previous operators have them.
-// The parameter dropped lists the states that the program leaves behind, as in SubmitRequest.
+// `dropped` lists the states that the program leaves behind, as in SubmitRequest.
 func DropUnrestored(s *holdfastv1.JobSpec, before []*holdfastv1.Operator, dropped []string) {
 	restored := map[string]bool{}
 	for _, o := range before {
@@ -114,8 +115,8 @@ var kindNames = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN:         "a built-in operator",
 }
 
-// CheckDefinition refuses an operator that cannot take over the windows or joined values of its predecessor. State without a definition comes
-// from a release that stored none, and adopts the first one.
+// CheckDefinition refuses an operator that cannot take over the windows or joined values of its predecessor. State without a
+// definition comes from a release that stored none, and adopts the first definition that it is given.
 func CheckDefinition(was, now *holdfastv1.Operator) *holdfastv1.Error {
 	what := definitionChange(was.GetDefinition(), now.GetDefinition())
 	if what == "" && was.GetDefinition() != nil {
@@ -133,7 +134,8 @@ func CheckDefinition(was, now *holdfastv1.Operator) *holdfastv1.Error {
 		fmt.Sprintf("operator %q %s, so the new version cannot take over its state. %s", now.Uid, what, remedy), "operator_uid", now.Uid, "drop", drop)
 }
 
-// definitionChange describes a change that cannot be carried over, or returns "".
+// definitionChange describes a change of definition that the existing state cannot be carried across. It returns "" if there is no
+// such change.
 func definitionChange(was, now *holdfastv1.OperatorDefinition) string {
 	switch {
 	case was == nil:

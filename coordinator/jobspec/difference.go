@@ -16,9 +16,9 @@ import (
 // Limits on how many differences are shown, and on the length of each value.
 const maxDifferences, maxShownValue = 8, 64
 
-// Difference names the properties in which a submitted specification differs from that of the job that runs, each with both values:
-// "checkpoint.interval_ms is 1000, but in the submitted job it is 5000". Fields are listed in the order of the proto file, and map
-// entries in the order of their names.
+// Difference lists the properties in which a submitted specification differs from the running job's. It gives both values of each
+// property, as in "checkpoint.interval_ms is 1000, but in the submitted job it is 5000". Fields are listed in the order of the
+// proto file, and map entries in the order of their names.
 func Difference(running, submitted *holdfastv1.JobSpec) string {
 	d := &differences{}
 	a, b := proto.CloneOf(running), proto.CloneOf(submitted)
@@ -40,7 +40,7 @@ func Difference(running, submitted *holdfastv1.JobSpec) string {
 	return strings.Join(d.found, "; ")
 }
 
-// differences collects the differences between two specifications.
+// `differences` collects the differences between two specifications.
 type differences struct {
 	found []string
 	more  int
@@ -54,7 +54,7 @@ func (d *differences) add(path, running, submitted string) {
 	d.found = append(d.found, fmt.Sprintf("%s is %s, but in the submitted job it is %s", path, running, submitted))
 }
 
-// messages compares two messages of one type, field by field.
+// `messages` compares two messages of the same type, field by field.
 func (d *differences) messages(path string, a, b protoreflect.Message) {
 	fields := a.Descriptor().Fields()
 	for i := range fields.Len() {

@@ -11,11 +11,11 @@ import (
 
 const (
 	defaultInlineThreshold = 20 << 10
-	// maxDirectory bounds the URL of a directory.
+	// maxDirectory is the maximum length of a directory URL.
 	maxDirectory = 1024
 )
 
-// normalizeStorage checks where the checkpoints of a job go and fills the defaults.
+// normalizeStorage validates a job's checkpoint storage settings and fills in the defaults.
 func normalizeStorage(c *holdfastv1.CheckpointConfig) *holdfastv1.Error {
 	for _, d := range []struct {
 		field string

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The map since gives, for the full proto name of a specification field or enum value, the feature that introduced it. Everything
-// else has existed since cluster version 1.
+// `since` maps the full proto name of a specification field or enum value to the feature that introduced it. Everything else has
+// existed since cluster version 1.
 var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.OperatorInput.key_type":            feature.DeclaredKeyTypes,
 	"holdfast.v1.StateDescriptor.migrates":          feature.StateMigration,
@@ -34,8 +34,8 @@ var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.JobSpec.strict_time":               feature.DataTime,
 }
 
-// discardUnknown is the cluster version from which the receiving node discards the fields of a submission that it does not know. It
-// cannot validate them, and newer nodes would otherwise act on them.
+// discardUnknown is the first cluster version in which the receiving node discards a submission's unknown fields. The node cannot
+// validate such fields, and newer nodes would otherwise act on them.
 const discardUnknown = 2
 
 // checkSince refuses settings that need a higher cluster version, because nodes of an older build would not understand them.
@@ -64,7 +64,8 @@ func checkSince(s *holdfastv1.JobSpec, version uint32) (refused *holdfastv1.Erro
 	return refused
 }
 
-// walk visits a message and the messages nested in it. No specification has messages in a map.
+// `walk` calls `visit` for a message and for the messages nested in it. It ignores maps, because no specification has a map of
+// messages.
 func walk(m protoreflect.Message, visit func(protoreflect.Message)) {
 	visit(m)
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {

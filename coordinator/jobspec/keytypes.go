@@ -19,8 +19,9 @@ func dropKeyTypes(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepKeyTypes copies the running job's key types into a specification, if nothing else differs and no declared type contradicts those that
-// the job declares or has seen. Not every client knows its key types, and programs with different clients may run the same job.
+// KeepKeyTypes copies the running job's key types into a specification, if nothing else differs and no declared type contradicts a
+// type that the job declares or has seen. Not every client knows its key types, and programs with different clients may run the
+// same job.
 func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	a, b := proto.CloneOf(s), proto.CloneOf(running)
 	dropKeyTypes(a)
@@ -58,8 +59,8 @@ func SameKeys(a, b string) bool {
 	return a == b || text(a) && text(b)
 }
 
-// CheckKeyType refuses a job whose keys would not find their state in a snapshot. The parameter was holds the key type in the
-// snapshot, or "" if that is unknown.
+// CheckKeyType refuses a job whose keys would not find their state in a snapshot. `was` is the key type in the snapshot, or "" if
+// that is unknown.
 func CheckKeyType(was string, job *holdfastv1.Operator) *holdfastv1.Error {
 	now := KeyType(job)
 	if was == "" || now == "" || SameKeys(was, now) {

@@ -18,14 +18,14 @@ import (
 // Bounds and defaults of a job specification.
 const (
 	defaultMaxParallelism = 128
-	// longestMs stands for "never". Longer durations are reduced to it.
+	// longestMs stands for "never". Longer durations are capped at this value.
 	longestMs        = 10 * 365 * 24 * 3_600_000
 	defaultTimeoutMs = 600_000
 	minIntervalMs    = 10
 )
 
 // Normalize validates a specification and fills in its defaults, so that two programs that mean the same job have equal
-// specifications. version is the cluster version; settings that need a later one are refused. The argument is not changed. The
+// specifications. `version` is the cluster version, and settings that need a later version are refused. `in` is not modified. The
 // error is INVALID_JOB_SPEC and names the field.
 func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	if in == nil {
@@ -46,15 +46,15 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	if !feature.WatermarkLinks.EnabledAt(version) {
 		for _, o := range s.Operators {
 			if o.GetWatermarks() != nil {
-				o.Watermarks.FollowsSink = "" // likewise optional: the timestamps of the records then drive event time
+				o.Watermarks.FollowsSink = "" // also optional: without it, the records' timestamps drive event time
 			}
 		}
 	}
 	if !feature.Withdrawals.EnabledAt(version) {
-		dropWithdrawals(s) // likewise optional: results are revised but not withdrawn, and the end of the input closes all windows
+		dropWithdrawals(s) // also optional: without withdrawals, results are revised but not withdrawn, and the end of the input closes all windows
 	}
 	if !feature.WindowDefinitions.EnabledAt(version) {
-		dropDefinitions(s) // likewise optional: windows and joins work as in earlier releases
+		dropDefinitions(s) // also optional: without definitions, windows and joins work as in earlier releases
 	}
 	if e := checkSince(s, version); e != nil {
 		return nil, e
@@ -92,8 +92,8 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	return s, nil
 }
 
-// needsCheckpoints refuses a job without checkpoints if it depends on them: for the guarantee of a sink, or for operator state,
-// which is saved only in checkpoints.
+// needsCheckpoints refuses a job that disables checkpoints but depends on them. A job depends on checkpoints for a sink's delivery
+// guarantee, and for operator state, which is saved only in checkpoints.
 func needsCheckpoints(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	if s.Checkpoint.IntervalMs > 0 {
 		return nil

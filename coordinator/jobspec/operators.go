@@ -158,7 +158,7 @@ func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32)
 	return nil
 }
 
-// exchanges returns why an operator is not in the chain of its input, "" if it is.
+// `exchanges` returns the reason why an operator is not chained to its input, or "" if it is chained.
 func exchanges(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, heads map[string]string) string {
 	head := ""
 	for _, in := range o.Inputs {

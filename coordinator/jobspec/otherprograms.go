@@ -39,8 +39,8 @@ func checkElsewhere(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	return nil
 }
 
-// Attach finds the operators of a job for which an attaching program has functions. The result missing names an operator that the
-// job does not declare as running elsewhere. If types differ, the error names the operator and both types.
+// Attach finds the operators of a job that an attaching program implements. `missing` names an operator that the job does not
+// declare as running elsewhere. If types differ, the error names the operator and both types.
 func Attach(s *holdfastv1.JobSpec, wanted []*holdfastv1.AttachedOperator) (found []*holdfastv1.Operator, missing string, e *holdfastv1.Error) {
 	operators := map[string]*holdfastv1.Operator{}
 	for _, o := range s.GetOperators() {
@@ -59,7 +59,7 @@ func Attach(s *holdfastv1.JobSpec, wanted []*holdfastv1.AttachedOperator) (found
 	return found, "", nil
 }
 
-// unlike describes how an attaching program's operator differs from the job's declaration of it, or returns "".
+// `unlike` describes how an attaching program's operator differs from the job's declaration of it, or returns "".
 func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 	types, given := o.Elsewhere, w.GetTypes()
 	switch key := KeyType(o); {

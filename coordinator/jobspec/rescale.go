@@ -13,14 +13,14 @@ import (
 type Running struct {
 	Spec      *holdfastv1.JobSpec
 	Overrides []*holdfastv1.ParallelismOverride
-	// Own are the operators whose parallelism the program sets by itself.
+	// Own lists the operators whose parallelism the program sets explicitly.
 	Own []string
 	// Splits holds the number of splits of each source.
 	Splits map[string]uint32
 }
 
-// Rescale sets the parallelism of an operator and of the operators chained to it. If no operator is named, it applies to all
-// operators that use the program's default parallelism. A parallelism of 0 restores the declared value. Rescale returns all
+// Rescale sets the parallelism of an operator and of the operators chained to it. If no operator is named, the change applies to
+// all operators that use the program's default parallelism. A parallelism of 0 restores the declared value. Rescale returns all
 // overrides that the job has afterwards.
 func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.ParallelismOverride, *holdfastv1.Error) {
 	declared := coordinator.Declared(j.Spec, j.Overrides)
@@ -51,7 +51,7 @@ func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.Paralleli
 	return out, nil
 }
 
-// wanted returns the operators that a rescale applies to.
+// `wanted` returns the operators that a rescale applies to.
 func (j Running) wanted(declared *holdfastv1.JobSpec, uid string) (map[string]bool, *holdfastv1.Error) {
 	groups, wanted := coordinator.ScaleGroups(declared.Operators), map[string]bool{}
 	var uids []string

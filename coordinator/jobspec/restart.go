@@ -8,7 +8,7 @@ import (
 )
 
 // Flink's defaults (restart-strategy.*), in milliseconds. A job with neither a strategy nor checkpoints restarts without limit,
-// whereas Flink would end it at its first failure.
+// whereas Flink would end the job at its first failure.
 const (
 	defaultFixedDelayMs      = 1_000
 	defaultInitialBackoffMs  = 1_000
@@ -25,7 +25,7 @@ const (
 	unboundedAttempts        = math.MaxUint32
 )
 
-// effectiveStrategy fills the defaults of a restart strategy.
+// effectiveStrategy fills in the defaults of a restart strategy.
 func effectiveStrategy(s *holdfastv1.RestartStrategy, checkpoints bool) *holdfastv1.RestartStrategy {
 	switch {
 	case s.GetStrategy() == nil && checkpoints:

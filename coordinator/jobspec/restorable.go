@@ -26,7 +26,7 @@ func CheckRestorable(operatorUID string, snapshot, job *holdfastv1.StateDescript
 	return incompatibleState("state", operatorUID, job.GetName(), what)
 }
 
-// CheckOperatorStateRestorable is CheckRestorable for an operator state: the mode takes the place of the kind.
+// CheckOperatorStateRestorable is like CheckRestorable, but for an operator state. It compares the mode instead of the kind.
 func CheckOperatorStateRestorable(operatorUID string, snapshot, job *holdfastv1.OperatorStateDescriptor) *holdfastv1.Error {
 	mode := func(d *holdfastv1.OperatorStateDescriptor) string {
 		return strings.TrimPrefix(d.GetMode().String(), "OPERATOR_STATE_MODE_")
@@ -40,10 +40,10 @@ func CheckOperatorStateRestorable(operatorUID string, snapshot, job *holdfastv1.
 	return incompatibleState("operator state", operatorUID, job.GetName(), what)
 }
 
-// rewrite is the advice for changes that no migration can handle.
+// `rewrite` is the advice for changes that no migration can handle.
 const rewrite = "declare it as it was, or write a savepoint that converts it (docs/state.md)"
 
-// Typed has the type fields that the descriptors of all kinds of state share.
+// Typed provides the type fields that all kinds of state descriptors share.
 type Typed interface {
 	GetType() string
 	GetTypeVersion() uint32
@@ -55,7 +55,7 @@ type Typed interface {
 // nearest float64.
 func Widens(from, to string) bool { return from == "int64" && to == "float64" }
 
-// TypeOf returns the type that values of a version have, "" for a version that the descriptor does not know.
+// TypeOf returns the type of the values with the given version, or "" if the descriptor does not know that version.
 func TypeOf(d Typed, version uint32) string {
 	if version == d.GetTypeVersion() {
 		return d.GetType()
@@ -86,7 +86,7 @@ func compareTypes(snapshot, job Typed) string {
 	return ""
 }
 
-// compareVersion is compareTypes for the values of one version.
+// compareVersion is like compareTypes, but for the values of one version.
 func compareVersion(snapshot, job Typed, version uint32) string {
 	was, now := TypeOf(snapshot, version), TypeOf(job, version)
 	migrates := len(job.GetMigrates()) > 0

@@ -8,8 +8,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ShiftedResults returns a warning for each left interval join whose results reach a window of event time. A query would put a value without
-// a partner into the window of its own time, but the join knows of it only at the end of its interval.
+// ShiftedResults returns a warning for each left interval join whose results reach an event-time window. A query would put an
+// unmatched value into the window of the value's own timestamp, but the join only learns that the value is unmatched at the end of
+// the interval.
 func ShiftedResults(s *holdfastv1.JobSpec) (warnings []string) {
 	joinBefore := map[string]*holdfastv1.Operator{}
 	for _, o := range s.Operators {

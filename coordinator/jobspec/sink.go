@@ -13,7 +13,7 @@ import (
 
 var topicRE = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
 
-// maxTopics bounds the topics of a sink.
+// maxTopics is the maximum number of topics in a sink.
 const maxTopics = 256
 
 // normalizeSink validates a sink, which must be the end of its chain.

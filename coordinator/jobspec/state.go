@@ -48,7 +48,7 @@ func normalizeStates(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	return nil
 }
 
-// NormalizeChange validates the description of an operator for a savepoint, as it would be in a job, and fills in defaults.
+// NormalizeChange validates the description of an operator for a savepoint, by the same rules as in a job, and fills in defaults.
 func NormalizeChange(c *holdfastv1.OperatorChange) *holdfastv1.Error {
 	if !jobname.Valid(c.OperatorUid) {
 		return invalid("operator_uid", fmt.Sprintf("the uid %s must have %s", coordinator.Quote(c.OperatorUid), jobname.Rule))
@@ -94,7 +94,7 @@ func normalizeDescriptor(d *holdfastv1.StateDescriptor) string {
 	return normalizeTTL(d)
 }
 
-// normalizeMigrates checks the older versions of a type and orders them.
+// normalizeMigrates checks the older versions of a type and sorts them.
 func normalizeMigrates(d Typed) string {
 	older := d.GetMigrates()
 	slices.SortFunc(older, func(a, b *holdfastv1.MigratedType) int { return cmp.Compare(a.GetTypeVersion(), b.GetTypeVersion()) })
@@ -129,7 +129,7 @@ func normalizeTTL(d *holdfastv1.StateDescriptor) string {
 	return ""
 }
 
-// normalizeOperatorStates validates the operator states of an operator. They share one namespace with its keyed states.
+// normalizeOperatorStates validates the operator states of an operator. They share one namespace with the operator's keyed states.
 func normalizeOperatorStates(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	field += ".operator_states"
 	names := map[string]string{}

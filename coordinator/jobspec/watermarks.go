@@ -15,7 +15,7 @@ const defaultIdleMs, defaultQuietMs = 5_000, 10_000
 const maxGroupBytes = 255
 
 // normalizeWatermarks validates the watermark strategies of a job's sources. Event time is the minimum over all sources, so either
-// all of them have a strategy or none has.
+// all of them have a strategy or none does.
 func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	s.MaxIdleLagMs = min(s.MaxIdleLagMs, longestMs)
 	if e := normalizeDefinitions(s); e != nil {
@@ -58,7 +58,7 @@ func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// needsTimestamps refuses a window or a join by event time whose records come from a source without timestamps.
+// needsTimestamps refuses an event-time window or join whose records come from a source without timestamps.
 func needsTimestamps(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	untimed := map[string]*holdfastv1.Operator{} // for each operator, an upstream source without timestamps
 	for _, o := range s.Operators {
@@ -66,7 +66,8 @@ func needsTimestamps(s *holdfastv1.JobSpec) *holdfastv1.Error {
 			untimed[o.Uid] = o
 		}
 		for _, in := range o.Inputs {
-			// The results of a plain table join have the times of the stream, and those of windows by processing time have the clock's.
+			// The results of a plain table join take their timestamps from the stream. The results of processing-time windows take
+			// theirs from the clock.
 			timeless := in.Table && o.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || o.Definition.GetWindows().GetProcessingTime()
 			if src := untimed[in.OperatorUid]; src != nil && !timeless {
 				untimed[o.Uid] = src

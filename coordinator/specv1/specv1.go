@@ -1,7 +1,7 @@
-// Package specv1 normalizes job specifications by the rules of cluster version 1, exactly as its first release did (commit
-// 7dd8138). Log entries of that version hold the specification as the program sent it, and every node must derive the same job from
-// it. This package must therefore never change, and must not depend on anything that can change: neither tables generated from the
-// protos nor constants of other packages.
+// Package specv1 normalizes job specifications by the rules of cluster version 1, exactly as that version's first release did
+// (commit 7dd8138). Log entries of that version hold the specification as the program sent it, and every node must derive the same
+// job from it. This package must therefore never change, and must not depend on anything that can change: neither tables generated
+// from the protos nor constants of other packages.
 package specv1
 
 import (
@@ -62,8 +62,8 @@ var (
 	schemes  = []string{"file", "s3", "hdfs"}
 )
 
-// Normalize returns a copy of a specification with defaults filled in. The result refused names the field that makes it invalid, or
-// is "".
+// Normalize returns a copy of a specification with defaults filled in. `refused` names the field that makes the specification
+// invalid, or is "" if it is valid.
 func Normalize(in *holdfastv1.JobSpec) (out *holdfastv1.JobSpec, refused string) {
 	if in == nil {
 		return nil, "spec"
@@ -157,7 +157,7 @@ func storage(c *holdfastv1.CheckpointConfig) string {
 	return ""
 }
 
-// Directory normalizes the URL of a directory, and returns false if it is invalid.
+// Directory normalizes the URL of a directory, and returns false if the URL is invalid.
 func Directory(raw string) (string, bool) {
 	scheme, rest, ok := strings.Cut(raw, ":")
 	scheme = strings.ToLower(scheme)
@@ -250,7 +250,7 @@ func operators(s *holdfastv1.JobSpec) string {
 		return "operators"
 	}
 	seen := map[string]*holdfastv1.Operator{}
-	head := map[string]string{} // the source whose subtask runs an operator
+	head := map[string]string{} // maps each operator to the source whose subtask runs it
 	states, unkeyed, groups, subtasks := 0, 0, 0, 0
 	for _, o := range s.Operators {
 		field := "operators"
@@ -363,7 +363,7 @@ func typed(value, key string, isMap bool) bool {
 	return typeRE.MatchString(value) && (isMap && typeRE.MatchString(key) || !isMap && key == "")
 }
 
-// chained refuses an operator that would need records to move between subtasks.
+// `chained` refuses an operator that would need records to move between subtasks.
 func chained(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, head map[string]string) bool {
 	if o.Source != nil {
 		head[o.Uid] = o.Uid
@@ -387,7 +387,7 @@ func chained(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, head 
 	return true
 }
 
-// guarantees refuses settings that need checkpoints if the job takes none, or takes them in the wrong mode.
+// `guarantees` refuses settings that need checkpoints if the job takes none, or takes them in the wrong mode.
 func guarantees(s *holdfastv1.JobSpec) string {
 	for _, o := range s.Operators {
 		needs := o.Sink.GetDeliveryGuarantee() > holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE || len(o.OperatorStates) > 0

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// The constant every is the pause between two polls.
+// `every` is the pause between two polls.
 const every = 2 * time.Millisecond
 
-// Until polls until the function ok returns true, for at most the given time. Otherwise it fails the test, and reports what was
-// awaited and what was found.
+// Until polls until `ok` returns true, for at most `patience`. On timeout it fails the test, and reports what was awaited and what
+// was found.
 func Until(t testing.TB, patience time.Duration, what string, ok func() bool, instead ...func() string) {
 	t.Helper()
 	tick := time.NewTicker(every)

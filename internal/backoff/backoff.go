@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Delay returns how long to wait after a failure, given the number of failures in a row before that one. The result lies between
-// half and all of the nominal delay, which starts at the given first delay and doubles up to the given maximum.
+// Delay returns how long to wait after a failure, given the number of consecutive failures before that one. The result lies between
+// half and all of the nominal delay, which starts at `first` and doubles up to `most`.
 func Delay(first, most time.Duration, earlierFailures int) time.Duration {
 	nominal := most
 	if first <= most>>earlierFailures {
@@ -18,7 +18,7 @@ func Delay(first, most time.Duration, earlierFailures int) time.Duration {
 	return nominal/2 + rand.N(nominal/2+1)
 }
 
-// Sleep waits for a delay. If ctx ends first, it returns the error of ctx.
+// Sleep waits for the given delay. If ctx ends first, Sleep returns ctx.Err().
 func Sleep(ctx context.Context, delay time.Duration) error {
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
@@ -30,13 +30,13 @@ func Sleep(ctx context.Context, delay time.Duration) error {
 	}
 }
 
-// Backoff counts the failures in a row of one call. It is not safe for concurrent use.
+// Backoff counts the consecutive failures of one call. It is not safe for concurrent use.
 type Backoff struct {
 	first, most time.Duration
 	failures    int
 }
 
-// New returns a Backoff whose nominal delay starts at the given first delay and doubles up to the given maximum.
+// New returns a Backoff whose nominal delay starts at `first` and doubles up to `most`.
 func New(first, most time.Duration) *Backoff { return &Backoff{first: first, most: most} }
 
 // Next counts a failure, and returns the delay before the next try.
@@ -46,7 +46,7 @@ func (b *Backoff) Next() time.Duration {
 	return delay
 }
 
-// Wait counts a failure, and sleeps until the next try. If ctx ends first, it returns the error of ctx.
+// Wait counts a failure, and sleeps until the next try. If ctx ends first, Wait returns ctx.Err().
 func (b *Backoff) Wait(ctx context.Context) error { return Sleep(ctx, b.Next()) }
 
 // Reset forgets the failures.

@@ -2,25 +2,26 @@ package budget
 
 import "sync/atomic"
 
-// Account is the memory that one holder uses for a job. Only one goroutine at a time may change it, but any goroutine may call Err.
+// Account tracks the memory that one holder uses for a job. Only one goroutine at a time may change it, but any goroutine may call
+// Err.
 type Account struct {
 	b   *Budget
 	job string
 	use Use
-	// kept is set if the memory stays in use when the job is suspended.
+	// `kept` is set if the memory stays in use when the job is suspended.
 	kept bool
 
 	needed, cached, buffered atomic.Int64
-	// room is the last result of Room, or 0 if the account is not a cache.
+	// `room` is the last result of Room, or 0 if the account is not a cache.
 	room   int64
 	closed bool
 	excess atomic.Pointer[Excess]
-	// idle is set if the job does not run on this node. The budget's mu guards it.
+	// `idle` is set if the job does not run on this node. The budget's mu guards it.
 	idle bool
 }
 
-// Open opens an account for memory that is given back when the job is suspended. The parameter job is the job's id, or empty for
-// memory that all jobs share.
+// Open opens an account for memory that is given back when the job is suspended. `job` is the job's id, or empty for memory that
+// all jobs share.
 func (b *Budget) Open(job string, use Use) *Account { return b.open(&Account{job: job, use: use}) }
 
 // OpenKept opens an account for memory that stays in use when the job is suspended, such as the only copy of its state.
@@ -39,7 +40,7 @@ func (b *Budget) open(a *Account) *Account {
 	return a
 }
 
-// Set records how many bytes the holder has now. Bytes up to the last result of Room count as cache.
+// Set records how many bytes the holder currently uses. Bytes up to the last result of Room count as cache.
 func (a *Account) Set(bytes int64) {
 	if a == nil || a.closed {
 		return
@@ -68,9 +69,9 @@ func (a *Account) Err() error {
 // leastRoom is the memory that a cache may always use, however full the node is.
 const leastRoom = 256 << 10
 
-// Room returns how many bytes a cache may hold now, at most the wanted number. Caches share a quarter of the budget, and less when
-// jobs need more than three quarters. While there is room any of them may grow; when there is none, those above an equal share
-// shrink.
+// Room returns how many bytes a cache may hold now, at most `wanted`. Caches share a quarter of the budget, and less when jobs need
+// more than three quarters. While there is room, any cache may grow. When there is none, caches that hold more than an equal share
+// must shrink.
 func (a *Account) Room(wanted int64) int64 {
 	if a == nil || a.closed {
 		return wanted

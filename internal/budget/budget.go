@@ -1,4 +1,4 @@
-// Package budget shares the memory of a node among its jobs, so that no job can make the node run out of it.
+// Package budget shares the memory of a node among its jobs, so that no job can make the node run out of memory.
 //
 // Every holder of memory for a job opens an [Account] and keeps it up to date. There are four kinds of memory:
 //
@@ -43,10 +43,10 @@ const WarnPercent = 80
 type Budget struct {
 	node  string
 	limit int64
-	// The field needed counts the memory that accounts cannot release, the field cached counts their caches, and the field taken
-	// counts the memory of requests.
+	// `needed` counts the bytes that accounts cannot release, `cached` counts the bytes in their caches, and `taken` counts the
+	// bytes that requests hold.
 	needed, cached, taken atomic.Int64
-	// caches is the number of open accounts that have asked for their room.
+	// `caches` is the number of open accounts that have called Room.
 	caches  atomic.Int64
 	found   chan struct{}
 	buffers buffers
@@ -81,14 +81,14 @@ func (b *Budget) ForRequests() int64 {
 	return b.quarter()
 }
 
-// CountRequest adds the bytes that a request holds. A negative number releases them.
+// CountRequest records that a request holds the given number of bytes. A negative number releases bytes.
 func (b *Budget) CountRequest(bytes int64) {
 	if b != nil {
 		b.taken.Add(bytes)
 	}
 }
 
-// Holding is the memory that one job has for one use. Job is empty for memory that all jobs share.
+// Holding is the memory that one job holds for one use. Job is empty for memory that all jobs share.
 type Holding struct {
 	Job   string
 	Use   Use
@@ -98,7 +98,7 @@ type Holding struct {
 // Needed returns how much of the budget is held by memory that cannot be evicted.
 func (b *Budget) Needed() int64 { return b.needed.Load() }
 
-// Largest returns the job that needs most, with its bytes.
+// Largest returns the job that needs the most memory, and the number of bytes that it needs.
 func (b *Budget) Largest() (job string, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -14,15 +14,15 @@ const turnPatience = 5 * time.Minute
 
 // buffers is the part of a budget that readers and publishers share.
 type buffers struct {
-	// turn is a semaphore. The holder that has the turn may exceed the share for large records.
+	// `turn` is a semaphore. The holder that has the turn may exceed the share for large records.
 	turn chan struct{}
 
 	// mu guards the following fields, and all holders and their buffers. It is taken before the budget's lock.
 	mu sync.Mutex
-	// The field held is the memory that Fit and Await have granted. The field awaited is the part that Await has granted to holders
+	// `held` is the number of bytes that Fit and Await have granted. `awaited` is the part that Await has granted to holders
 	// without the turn.
 	held, awaited int64
-	// progress counts the calls of Await that were made with the turn.
+	// `progress` counts the Await calls made by the holder that had the turn.
 	progress uint64
 }
 
@@ -45,8 +45,8 @@ type Buffer struct {
 
 type holderKey struct{}
 
-// Hold opens the account of a reader or publisher. Its parts get their buffers from the returned context, which also ends their waits.
-// Closing the returned buffer gives back the memory of all of them.
+// Hold opens an account for a reader or publisher. The holder's components get their buffers from the returned context, and stop
+// waiting when that context ends. Closing the returned buffer releases the memory of all those buffers.
 func (b *Budget) Hold(ctx context.Context, job string, use Use) (context.Context, *Buffer) {
 	if b == nil {
 		return ctx, nil
@@ -55,7 +55,7 @@ func (b *Budget) Hold(ctx context.Context, job string, use Use) (context.Context
 	return context.WithValue(ctx, holderKey{}, h), &Buffer{of: h}
 }
 
-// NewBuffer returns an empty buffer of the context's holder, or nil if the context has none.
+// NewBuffer returns an empty buffer that belongs to the holder in ctx, or nil if ctx carries no holder.
 func NewBuffer(ctx context.Context) *Buffer {
 	if h, ok := ctx.Value(holderKey{}).(*holder); ok {
 		return &Buffer{of: h}
@@ -69,9 +69,8 @@ func (u *Buffer) lock() *buffers {
 	return p
 }
 
-// Fit returns how many bytes a buffer that can shrink may have now, between the given minimum and the wanted number. It gets half
-// of what the other buffers leave free, so there is always room for one more, and buffers that call Fit regularly end up with equal
-// shares.
+// Fit returns how many bytes a shrinkable buffer may use now, between `least` and `wanted`. The buffer gets half of what the other
+// buffers leave free, so there is always room for another buffer. Buffers that call Fit regularly end up with equal shares.
 func (u *Buffer) Fit(least, wanted int64) int64 {
 	if u == nil {
 		return wanted
@@ -86,14 +85,14 @@ func (u *Buffer) Fit(least, wanted int64) int64 {
 	return bytes
 }
 
-// Await blocks until the buffer may use the given bytes for a large record. Such records share an eighth of the budget. A holder
-// that needs more waits for its turn, and keeps the turn until it holds no large record. With the turn it never waits, so holders
-// cannot deadlock.
+// Await blocks until the buffer may use the given number of bytes for a large record. Such records share an eighth of the budget. A
+// holder that needs more waits for its turn, and keeps the turn until it holds no large record. With the turn it never waits, so
+// holders cannot deadlock.
 //
 // # Errors
 //
-// It returns an *Excess if the record needs more memory than jobs leave free, or if the turn does not come. The node then suspends
-// the holder's job. Any other error comes from the holder's context.
+// Await returns an *Excess if the record needs more memory than jobs leave free, or if the turn does not come. The node then
+// suspends the holder's job. Any other error comes from the holder's context.
 func (u *Buffer) Await(bytes int64) error {
 	if u == nil {
 		return nil
@@ -164,7 +163,8 @@ func (u *Buffer) Close() {
 	u.of.account.Close()
 }
 
-// change adds to a holder's amounts, and ends its turn if it holds no large record. The caller holds the lock.
+// `change` adds the given amounts to the holder's totals, and ends the holder's turn if it holds no large record. The caller holds
+// the lock.
 func (h *holder) change(fitted, awaited int64) {
 	p := &h.account.b.buffers
 	if !h.account.closed {
@@ -205,7 +205,7 @@ func (h *holder) takeTurn(bytes int64) error {
 	return nil
 }
 
-// refuse stops the holder's own job.
+// `refuse` stops the holder's own job.
 func (h *holder) refuse(bytes int64, waited bool) error {
 	b := h.account.b
 	e := &Excess{Job: h.account.job, Node: b.node, Use: LargeRecords, Bytes: bytes, Limit: b.limit, waited: waited}

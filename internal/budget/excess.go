@@ -5,14 +5,14 @@ import "fmt"
 // Excess says that a job does not fit into the budget and must stop.
 type Excess struct {
 	Job, Node string
-	// Use is the job's largest use of memory, Bytes is its total need, and Limit is the size of the budget.
+	// Use names what the job needs the most memory for. Bytes is the job's total need, and Limit is the size of the budget.
 	Use          Use
 	Bytes, Limit int64
-	// waited is set if a large record would fit, but its turn has not come.
+	// `waited` is set if a large record would fit, but its turn has not come.
 	waited bool
 }
 
-// Error implements error. It says what to do.
+// Error implements error. The message tells the user what to do.
 func (e *Excess) Error() string {
 	remedy := "Emit less for each record"
 	switch e.Use {
@@ -38,7 +38,7 @@ func (e *Excess) ofLargeRecord() string {
 		"Give the node more memory, then run `holdfast resume`", float64(e.Bytes)/(1<<20), e.Node, cause)
 }
 
-// Metadata describes the excess for programs. Its key "node" distinguishes it from other cases of STATE_TOO_LARGE.
+// Metadata describes the excess for programs. The key "node" distinguishes this case from other cases of STATE_TOO_LARGE.
 func (e *Excess) Metadata() map[string]string {
 	return map[string]string{"node": e.Node, "use": string(e.Use), "bytes": fmt.Sprint(e.Bytes), "limit": fmt.Sprint(e.Limit)}
 }
@@ -55,9 +55,9 @@ func (b *Budget) Excesses() []*Excess {
 	return found
 }
 
-// Allowance returns how much of a limit the running jobs may use together while suspended jobs keep their memory. A job is
-// suspended when it has filled the limit, so the memory that it keeps would otherwise stop all other jobs. So each suspended job
-// raises the limit halfway to 125 %, and the running jobs get that increase even if the suspended ones have overshot.
+// Allowance returns how many bytes of `limit` the running jobs may use together while suspended jobs keep their memory. A job is
+// suspended when it has filled the limit, so the memory that it keeps would otherwise stop all other jobs. Each suspended job
+// therefore raises the limit halfway to 125 %. The running jobs get that increase even if the suspended ones have overshot.
 func Allowance(limit, held int64, suspended int) int64 {
 	left := limit / 4 >> min(suspended, 62)
 	if suspended == 0 {
@@ -66,7 +66,7 @@ func Allowance(limit, held int64, suspended int) int64 {
 	return max(limit+limit/4-left-held, left)
 }
 
-// judge stops the running job that needs the most memory, if all jobs together exceed the budget.
+// `judge` stops the running job that needs the most memory, if all jobs together exceed the budget.
 func (b *Budget) judge() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,7 +96,7 @@ func (b *Budget) judge() {
 	}
 }
 
-// stop notifies a job's accounts and the node of an excess. The caller holds mu.
+// `stop` notifies a job's accounts and the node of an excess. The caller holds mu.
 func (b *Budget) stop(e *Excess) {
 	byUse := map[Use]int64{}
 	for a := range b.accounts {
@@ -115,7 +115,7 @@ func (b *Budget) stop(e *Excess) {
 	b.report(e)
 }
 
-// report hands an excess to the node. The caller holds mu.
+// `report` hands an excess to the node. The caller holds mu.
 func (b *Budget) report(e *Excess) {
 	b.excesses = append(b.excesses, e)
 	select {

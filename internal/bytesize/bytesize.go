@@ -3,7 +3,7 @@ package bytesize
 
 import "fmt"
 
-// Format returns a number of bytes in the largest binary unit that it reaches, such as "512 B" or "1.5 GiB".
+// Format formats a byte count in the largest binary unit that it reaches, such as "512 B" or "1.5 GiB".
 func Format(bytes uint64) string {
 	const step = 1024
 	if bytes < step {

@@ -11,15 +11,14 @@ import (
 	"syscall"
 )
 
-// Process is a child of the test. It is killed when the test binary ends, in
-// whatever way.
+// Process is a child of the test. It is killed when the test binary ends, for whatever reason.
 type Process struct {
 	cmd  *exec.Cmd
 	done chan struct{}
 	err  error // the result of Wait, valid once done is closed
 }
 
-// Command says what to start.
+// Command describes the process to start.
 type Command struct {
 	Path   string
 	Args   []string
@@ -83,7 +82,7 @@ func (p *Process) Kill() {
 // Done is closed when the process has ended.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// ExitCode returns the status of a process that has ended: -1 if a signal ended it.
+// ExitCode returns the exit status of a process that has ended, or -1 if a signal ended the process.
 func (p *Process) ExitCode() int {
 	<-p.done
 	return p.cmd.ProcessState.ExitCode()

@@ -74,7 +74,7 @@ func CheckNode(n Node) []Conflict {
 	return out
 }
 
-// Joins reports whether the node is to become a member of a cluster that runs.
+// Joins reports whether the node is configured to join a running cluster.
 func (n Node) Joins() bool { return n.Join != "" && n.Join != "false" }
 
 // JoinAddresses returns the peer addresses at which an agent asks to join.
@@ -135,7 +135,7 @@ func (n Node) addresses() []Conflict {
 	return out
 }
 
-// conflicts reports the files that are missing although related files are set. Their content is checked when the node starts.
+// `conflicts` reports the files that are missing although related files are set. Their content is checked when the node starts.
 func (t TLS) conflicts() []Conflict {
 	type setting struct{ key, file string }
 	cert, key, ca := setting{"tls.client.cert-file", t.Client.CertFile}, setting{"tls.client.key-file", t.Client.KeyFile}, setting{"tls.client.ca-file", t.Client.CAFile}
@@ -175,7 +175,7 @@ func splitAddress(address string) (host, problem string) {
 // maxInitialMembers is raftstore's.
 const maxInitialMembers = 15
 
-// Member is one of the first members of a cluster.
+// Member is one of the initial members of a cluster.
 type Member struct{ Name, Address string }
 
 // Members parses InitialCluster, which must include this node. It returns nil for a single-node cluster.

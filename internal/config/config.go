@@ -31,7 +31,8 @@ type Config struct {
 	Job  Job
 }
 
-// Node configures one holdfastd. Its settings hold until the node stops, except for TLS files, which are read again when they change.
+// Node configures one holdfastd. Its settings stay in effect until the node stops, except for TLS files, which are read again when
+// they change.
 type Node struct {
 	Name              string        `key:"name" group:"Identity and membership" default:"n1" own:"true" about:"Name of the node, unique in the cluster. Of an agent the default is the host name, up to its first dot."`
 	DataDir           string        `key:"data-dir" default:"holdfast-data" own:"true" about:"Directory for the node's identity, log and snapshots. Each node needs its own."`
@@ -103,13 +104,13 @@ type TLSPeer struct {
 type State struct {
 	Directory string          `key:"state.directory" group:"Storage" derived:"the subdirectory state of data-dir" own:"true" about:"Directory for the working state of state backends. It is kept in the subdirectory holdfast-state. Only copies of checkpoint files survive a restart there, and they may be lost without harm. Each node needs its own."`
 	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/deployment.md."`
-	// DiskMaxSize is 0 if it is derived.
+	// DiskMaxSize is 0 if the limit is to be derived from the free disk space.
 	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/operations.md."`
 	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Standby copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/large-state.md."`
-	// MemoryBudget is 0 if it is derived.
+	// MemoryBudget is 0 if the budget is to be derived from the Go heap size.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
 	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"Time for which the state of a job that was cancelled or has failed can still be had. See docs/savepoints.md. 0 s: it is deleted at once."`
-	// TransferThreads is an option of the rocksdb backend, by Flink's name.
+	// TransferThreads is an option of the rocksdb backend. Its key has the same name as in Flink.
 	TransferThreads uint32 `key:"state.backend.rocksdb.checkpoint.transfer.thread.num" default:"4" min:"1" max:"64" nearest:"true" about:"Files of a rocksdb checkpoint that are copied at a time."`
 }
 
@@ -214,7 +215,7 @@ type Job struct {
 	RecordErrors  RecordErrors
 }
 
-// Checkpointing is Flink's execution.checkpointing.*.
+// Checkpointing holds Flink's keys execution.checkpointing.*.
 type Checkpointing struct {
 	Interval      time.Duration `key:"execution.checkpointing.interval" group:"Checkpoints and savepoints" default:"0 ms" min:"10 ms" zero:"true" about:"Time from the start of one checkpoint to the start of the next. 0 disables checkpoints."`
 	Mode          string        `key:"execution.checkpointing.mode" default:"EXACTLY_ONCE" values:"EXACTLY_ONCE,AT_LEAST_ONCE" about:"Guarantee of checkpoints."`
@@ -232,8 +233,8 @@ type Checkpointing struct {
 	InlineThreshold flinkunits.Size `key:"execution.checkpointing.data-inline-threshold" old:"state.storage.fs.memory-threshold,state.backend.fs.memory-threshold" default:"20 kb" min:"1 bytes" max:"1 mb" nearest:"true" about:"Largest state of a subtask that is kept in the log with the checkpoint. Larger state goes into a file."`
 }
 
-// Recovery is Flink's execution.state-recovery.*. It names the snapshot that a new job starts from, and has no effect on a process that joins
-// a job.
+// Recovery holds Flink's keys execution.state-recovery.*. It names the snapshot that a new job starts from, and has no effect on a
+// process that joins a job.
 type Recovery struct {
 	Path            string `key:"execution.state-recovery.path" group:"Starting from a savepoint" old:"execution.savepoint.path" derived:"empty state" syntax:"directory" about:"Savepoint or retained checkpoint that a new job starts from. Like holdfast run --from-savepoint."`
 	IgnoreUnclaimed bool   `key:"execution.state-recovery.ignore-unclaimed-state" old:"execution.savepoint.ignore-unclaimed-state" default:"false" about:"Start although the savepoint, or the last job of this name, has state that the job does not declare, and discard that state. Like --allow-non-restored-state."`
@@ -241,7 +242,7 @@ type Recovery struct {
 	OutputMode      string `key:"execution.state-recovery.output-mode" derived:"TAKE_OVER if the old job is known to have ended, else the job is refused" values:"TAKE_OVER,FORK" about:"Who publishes output of exactly-once sinks that the savepoint contains and that is not published yet. TAKE_OVER: the new job, and the sinks of the old one are closed; FORK: both jobs together publish it once, and both continue. Like --take-over and --fork."`
 }
 
-// Restart is Flink's restart-strategy.*.
+// Restart holds Flink's keys restart-strategy.*.
 type Restart struct {
 	Type             string           `key:"restart-strategy.type" group:"Restarts" old:"restart-strategy" derived:"exponential-delay with checkpoints, else fixed-delay without limit" values:"none=off|disable,fixed-delay=fixeddelay,exponential-delay=exponentialdelay,failure-rate=failurerate" about:"What happens after a subtask fails."`
 	FixedDelay       FixedDelay       // restart-strategy.fixed-delay.*
@@ -279,7 +280,8 @@ type Time struct {
 	FlinkSemantics bool          `key:"pipeline.flink-semantics" default:"false" about:"For programs that come from Flink: selects strict time, and in Java also Flink's behaviour of builders and JSON schemas."`
 }
 
-// RecordErrors is execution.record-errors.*: what happens to a record on which user code fails, see docs/failed-records.md.
+// RecordErrors holds the keys execution.record-errors.*, which say what happens to a record on which user code fails. See
+// docs/failed-records.md.
 type RecordErrors struct {
 	Action          string  `key:"execution.record-errors.action" group:"Records that fail" default:"fail" values:"fail,retry,skip,dead-letter" about:"What happens when a deserializer, a key selector or a function fails on a record. fail: the attempt ends, and the job restarts; retry: what the record did is undone, and it is tried again after a pause; skip: it is undone and counted; dead-letter: the same, and it is written to a topic with the reason."`
 	DeadLetterTopic string  `key:"execution.record-errors.dead-letter-topic" derived:"none" about:"Topic for records that failed, on the cluster of their source. It must exist unless the brokers create topics. Needed for dead-letter, unless the program names a sink."`

@@ -15,7 +15,7 @@ const FileVariable = variablePrefix + "CONFIG"
 // SecretPrefix starts the names of the environment variables that sink properties may refer to as ${env:NAME}. A node reveals no others.
 const SecretPrefix = variablePrefix + "SECRET_"
 
-// reserved lists the variables that are not configuration keys. Those without About are for developers of Holdfast, and are
+// `reserved` lists the variables that are not configuration keys. Those without About are for developers of Holdfast, and are
 // described in CONTRIBUTING.md.
 var reserved = []struct{ Name, About string }{
 	{FileVariable, "Configuration file, for nodes and programs."},
@@ -63,7 +63,7 @@ func isReserved(name string) bool {
 }
 
 // readEnviron reads the keys from an environment of NAME=value strings. An empty variable counts as unset. Unknown variables that
-// look like keys are returned in the result strangers, except for Flink keys that have no effect.
+// look like keys are returned in `strangers`, except for Flink keys that have no effect.
 func readEnviron(environ []string) (entries []entry, ignored []ignoredKey, strangers Problems) {
 	environ = slices.Sorted(slices.Values(environ))
 	for _, e := range environ {

@@ -35,15 +35,15 @@ type file struct {
 	name     string
 	entries  []entry
 	problems Problems
-	// empty is set if the file has no keys, and so has no effect.
+	// `empty` is set if the file has no keys, and so has no effect.
 	empty bool
-	// seen has the line of each key that was written.
+	// `seen` maps each key in the file to its line number.
 	seen map[string]int
-	// ignored are Flink's keys without effect.
+	// `ignored` lists the Flink keys that have no effect.
 	ignored []ignoredKey
 }
 
-// readFile reads and decodes the file of that name.
+// readFile reads and decodes the named file.
 func readFile(name string) *file {
 	fail := func(line int, message string) *file {
 		f := &file{name: name}
@@ -85,7 +85,7 @@ func remedyOf(err error) string {
 	return ""
 }
 
-// parseFile decodes YAML: keys with dots, or nested, or both.
+// parseFile decodes YAML. Keys may be dotted, nested, or a mix of both.
 func parseFile(name string, data []byte) *file {
 	f := &file{name: name, seen: map[string]int{}}
 	if len(data) > maxFileBytes {
@@ -136,7 +136,7 @@ func plainText(data []byte) []byte {
 // YAML.
 var ignoredLineRE = regexp.MustCompile(`^([\w$][\w$.-]*):[ \t]+(\S.*)`)
 
-// retry parses an invalid YAML file again without the lines of keys that have no effect, and reports whether it is valid then.
+// `retry` parses an invalid YAML file again without the lines of keys that have no effect, and reports whether the rest is valid.
 // Those lines become comments, so that line numbers stay the same.
 func (f *file) retry(data []byte) bool {
 	again := &file{name: f.name, seen: map[string]int{}}
@@ -203,7 +203,7 @@ var (
 	yamlErrorRE = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)$`)
 )
 
-// syntax notes an error of the YAML library with its line.
+// `syntax` records an error from the YAML library, with its line number.
 func (f *file) syntax(err error) error {
 	line, message := 1, err.Error()
 	if m := yamlErrorRE.FindStringSubmatch(strings.Join(strings.Fields(message), " ")); m != nil {
@@ -220,7 +220,7 @@ func (f *file) problem(line int, key, message string) {
 	f.problems = append(f.problems, Problem{Source: Source{Kind: SourceFile, Name: f.name, Line: line}, Key: key, Message: message})
 }
 
-// mapping reads the keys of one level of nesting.
+// `mapping` reads the keys of one level of nesting.
 func (f *file) mapping(n *yaml.Node, prefix string) {
 	lines := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -256,8 +256,8 @@ func isFamily(name string) bool {
 	return isFlinkFamily(name)
 }
 
-// flink handles a Flink key that Holdfast does not have, with everything nested below it, and reports whether the given name is
-// such a key. Flink allows it to appear twice, and to have any kind of value.
+// `flink` handles a Flink key that Holdfast does not have, along with everything nested below that key. It reports whether `name`
+// is such a key. Flink allows the key to appear twice, and to have any kind of value.
 func (f *file) flink(name string, line int, v *yaml.Node) bool {
 	if bySpelling()[name] != nil || v.Kind == yaml.MappingNode && len(v.Content) > 0 && isFamily(name) {
 		return false
@@ -278,7 +278,7 @@ func (f *file) twice(name string, line, first int) {
 	f.problem(line, cut(name), fmt.Sprintf("the key is set twice; the first occurrence is in line %d", first))
 }
 
-// cut shortens a name that is too long to be a key.
+// `cut` shortens a name that is too long to be a key.
 func cut(name string) string {
 	if len(name) <= longestKey {
 		return name
@@ -286,7 +286,7 @@ func cut(name string) string {
 	return strings.ToValidUTF8(name[:longestKey], "") + "..."
 }
 
-// leaf reads the value of a key.
+// `leaf` reads the value of a key.
 func (f *file) leaf(name string, line int, v *yaml.Node) {
 	k := bySpelling()[name]
 	if first, twice := f.seen[name]; twice {
@@ -308,7 +308,7 @@ func (f *file) leaf(name string, line int, v *yaml.Node) {
 	}
 }
 
-// stranger reports an unknown key.
+// `stranger` reports an unknown key.
 func (f *file) stranger(name string, line int) {
 	candidates := make([]string, 0, len(bySpelling()))
 	for s := range bySpelling() {

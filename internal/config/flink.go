@@ -28,7 +28,7 @@ type flinkTable struct {
 
 // refusal says why a key is refused.
 type refusal struct {
-	// Except are the values, in upper case, that change nothing.
+	// Except lists, in upper case, the values that change nothing and so are not refused.
 	Except []string `json:"except,omitempty"`
 	Why    string   `json:"why"`
 }
@@ -41,7 +41,7 @@ var flinkKeys = sync.OnceValue(func() flinkTable {
 	return t
 })
 
-// find returns the entry for a key: the one with its exact name, or else with the longest prefix.
+// `find` returns the entry whose name equals `key`, or else the entry with the longest matching prefix.
 func find[T any](table map[string]T, key string) (found T, length int) {
 	if entry, ok := table[key]; ok {
 		return entry, len(key) + 1
@@ -86,7 +86,7 @@ func flinkVariable(name string) (key string, ok bool) {
 	return key, length > 0
 }
 
-// isFlinkFamily reports whether the table has keys below a name.
+// isFlinkFamily reports whether the table has keys nested below the given name.
 func isFlinkFamily(name string) bool {
 	t := flinkKeys()
 	for pattern := range t.Ignored {

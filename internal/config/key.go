@@ -25,12 +25,12 @@ type Key struct {
 	// Name is the key, and Old lists its former names.
 	Name string
 	Old  []string
-	// Scope says whether a node or a program reads it.
+	// Scope says whether a node or a program reads the key.
 	Scope Scope
 	// Type is text, bool, number, decimal, duration or size.
 	Type string
-	// Default is in the key's own syntax; Derived says in words what applies
-	// instead while the key is not set.
+	// Default is written in the key's own syntax. Derived describes in words the value that applies instead when the key is not
+	// set.
 	Default, Derived string
 	// Values lists the allowed words. If it is nil, any text is allowed.
 	Values []Word
@@ -78,7 +78,7 @@ var allKeys = sync.OnceValue(func() []*Key {
 	return keys
 })
 
-// bySpelling finds keys by any of their names.
+// bySpelling maps each current or former name to its key.
 var bySpelling = sync.OnceValue(func() map[string]*Key {
 	m := map[string]*Key{}
 	for _, k := range Keys() {
@@ -89,7 +89,7 @@ var bySpelling = sync.OnceValue(func() map[string]*Key {
 	return m
 })
 
-// byVariable finds spellings by the names of their variables.
+// byVariable maps the name of an environment variable to the key spelling that it stands for.
 var byVariable = sync.OnceValue(func() map[string]string {
 	m := map[string]string{}
 	for spelling := range bySpelling() {
@@ -110,7 +110,7 @@ func (k *Key) Summary() string {
 // IsDirectory reports whether the value is the URL of a directory of checkpoints or savepoints.
 func (k *Key) IsDirectory() bool { return k.syntax == "directory" }
 
-// MayBeBare reports whether the flag of the key means true without a value.
+// MayBeBare reports whether the key's flag may be given without a value, which means true.
 func (k *Key) MayBeBare() bool { return k.Type == "bool" || k.syntax == "join" }
 
 // Flag returns the name of the key's flag without dashes, or "". Only keys of holdfastd have flags, and secrets have none, because other users
@@ -122,8 +122,7 @@ func (k *Key) Flag() string {
 	return strings.ReplaceAll(k.Name, ".", "-")
 }
 
-// Variable returns the environment's name of a key: HOLDFAST_STATE_BACKEND_TYPE for
-// state.backend.type.
+// Variable returns the name of a key's environment variable, such as HOLDFAST_STATE_BACKEND_TYPE for state.backend.type.
 func Variable(key string) string {
 	return variablePrefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
 }

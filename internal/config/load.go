@@ -35,7 +35,7 @@ type Sources struct {
 	File string
 	// FileText, if not nil, is used as the content of File instead of reading it, as for a program in the simple mode.
 	FileText []byte
-	// Environ is an environment as os.Environ gives it.
+	// Environ is an environment in the format of os.Environ.
 	Environ []string
 	Flags   []FlagValue
 	// Program holds the job keys that a program in the simple mode has set. They override all other sources.
@@ -62,7 +62,7 @@ func (s Setting) Shown() string {
 	return s.Value
 }
 
-// Result is a configuration and the source of each value. If there are Problems, Config has the values that could be read.
+// Result is a configuration and the source of each value. If there are Problems, Config holds the values that could be read.
 type Result struct {
 	Config   Config
 	Problems Problems
@@ -70,16 +70,16 @@ type Result struct {
 	Notes []string
 
 	settings map[string]Setting
-	// unread are keys with a value that could not be read.
+	// `unread` holds the keys whose values could not be parsed.
 	unread map[string]bool
 }
 
-// Default returns the configuration without any source.
+// Default returns the configuration that applies when no source sets a key.
 func Default() Config {
 	return Load(Sources{Reader: ForProgram}).Config
 }
 
-// Load reads the sources in rising precedence: defaults, file, environment, flags.
+// Load reads the sources in order of increasing precedence: defaults, file, environment, flags.
 func Load(from Sources) *Result {
 	r := &Result{settings: map[string]Setting{}, unread: map[string]bool{}}
 	for _, k := range Keys() {
@@ -196,7 +196,7 @@ func (r *Result) program(settings map[string]string) {
 	r.layer(entries, (*Key).parseFlag)
 }
 
-// layer applies the values of one source over the existing ones.
+// `layer` applies the values of one source over the existing ones.
 func (r *Result) layer(entries []entry, parse func(*Key, string) (reflect.Value, error)) {
 	here := map[string]entry{}
 	for _, e := range entries {
@@ -222,7 +222,7 @@ func (r *Result) layer(entries []entry, parse func(*Key, string) (reflect.Value,
 	}
 }
 
-// hide returns the error message for an invalid value, without the value if it is a secret.
+// `hide` returns the error message for an invalid value. The message omits a secret value.
 func (k *Key) hide(err error) string {
 	if k.Secret {
 		return fmt.Sprintf("it is not a %s that fits", k.Type)
@@ -230,7 +230,7 @@ func (k *Key) hide(err error) string {
 	return err.Error()
 }
 
-// differs returns the message for two spellings of one key that have different values.
+// `differs` returns the message for two spellings of one key that have different values.
 func differs(e, first entry) string {
 	other := first.spelled
 	switch first.source.Kind {

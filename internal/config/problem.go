@@ -22,7 +22,7 @@ type Source struct {
 	Kind SourceKind
 	// Name is the name of the file, the variable or the flag (with its dashes).
 	Name string
-	// Line is the line of the file, from 1.
+	// Line is the line number in the file, starting at 1.
 	Line int
 }
 
@@ -47,7 +47,7 @@ type Problem struct {
 	Message string
 }
 
-// Error implements error: place, key and message.
+// Error implements error. The text gives the source, the key and the message.
 func (p Problem) Error() string {
 	var parts []string
 	switch p.Source.Kind {
@@ -68,8 +68,7 @@ func (p Problem) Error() string {
 	return strings.Join(append(parts, p.Message), ": ")
 }
 
-// Problems is everything that is wrong, in the order of files, variables and
-// flags.
+// Problems lists all problems that were found: those of files first, then variables, then flags.
 type Problems []Problem
 
 // Error implements error. Several problems are put on separate lines.

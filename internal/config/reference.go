@@ -13,7 +13,7 @@ import (
 //go:embed reference.md.tmpl
 var referenceText string
 
-// group is the keys below one heading.
+// `group` holds the keys that are listed under one heading.
 type group struct {
 	Title string
 	Keys  []*Key
@@ -58,7 +58,7 @@ type advice struct {
 	Do   string
 }
 
-// advices groups the keys of Flink that have no effect, those without a substitute first.
+// `advices` groups the Flink keys that have no effect by their advice. Keys without a substitute come first.
 func advices() []advice {
 	var out []advice
 	table := flinkKeys().Ignored
@@ -135,7 +135,7 @@ func (k *Key) DefaultCell() string {
 	return "`" + k.Default + "`"
 }
 
-// ValuesText lists the words that are possible, with their aliases.
+// ValuesText lists the allowed words, with their aliases.
 func (k *Key) ValuesText() string {
 	var parts []string
 	for _, w := range k.Values {

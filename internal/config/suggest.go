@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/spelling"
 )
 
-// nearest returns the most likely intended candidate, or "". It prefers a candidate that ends with the written text, and otherwise
-// takes the one with the smallest edit distance, if that is small.
+// `nearest` returns the most likely intended candidate, or "". It prefers a candidate that ends with the written text, and
+// otherwise takes the one with the smallest edit distance, if that distance is small.
 func nearest(written string, candidates []string) string {
 	if best := spelling.Nearest(written, candidates); best != "" {
 		return best

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
 )
 
-// parse reads a text in the key's syntax into a value of the field's type, and
-// checks its bounds.
+// parse converts text in the key's syntax to a value of the field's type, and checks the value against the key's bounds.
 func (k *Key) parse(text string) (reflect.Value, error) {
 	v, err := k.read(text)
 	if err != nil {
@@ -87,7 +86,7 @@ func (k *Key) parseFlag(text string) (reflect.Value, error) {
 	return v, err
 }
 
-// word returns the word in Values that the text spells.
+// `word` returns the word in Values that the text spells.
 func (k *Key) word(text string) (string, error) {
 	if k.syntax == "directory" {
 		return text, checkDirectory(text)
@@ -164,7 +163,7 @@ func either(words []string) string {
 // boundsError is a value beyond a bound of its key.
 type boundsError struct {
 	message string
-	// bound is the nearest allowed value, if the key uses that value instead of failing.
+	// `bound` is the nearest allowed value, if the key uses that value instead of failing.
 	bound reflect.Value
 	above bool
 }
@@ -189,7 +188,7 @@ func (k *Key) checkBounds(v reflect.Value) error {
 	return nil
 }
 
-// bound reads a min or max tag, which a test has checked.
+// `bound` parses a min or max tag. A test checks that all such tags are valid.
 func (k *Key) bound(text string) reflect.Value {
 	v, _ := k.read(text)
 	return v
@@ -205,7 +204,7 @@ func less(a, b reflect.Value) bool {
 	return a.Float() < b.Float()
 }
 
-// format formats a value so that parse returns the same value.
+// `format` returns the text that `parse` converts back to v.
 func (k *Key) format(v reflect.Value) string {
 	switch x := v.Interface().(type) {
 	case time.Duration:

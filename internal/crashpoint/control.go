@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// EnvDir names the environment variable with the directory through which a test controls the crash points of its processes. Without it, crash
-// points do nothing.
+// EnvDir is the environment variable that names the control directory, through which a test controls the crash points of its
+// processes. If the variable is not set, crash points do nothing.
 const EnvDir = "HOLDFAST_TEST_CRASHPOINT_DIR"
 
 // Action is what a process does at a point.
@@ -37,7 +37,8 @@ const (
 type Order struct {
 	Point  Point  `json:"point"`
 	Action Action `json:"action"`
-	// Nth says on which hit from now on the action is taken, counted from 1 over all processes. 0 means 1.
+	// Nth selects the hit at which the action is taken. Hits are counted from now on, across all processes, starting at 1. 0 means
+	// 1.
 	Nth int `json:"nth"`
 	// Pid selects the process whose hits count. If it is 0, all processes count.
 	Pid int `json:"pid"`
@@ -65,7 +66,7 @@ func NewControl(dir string) (*Control, error) {
 // Env returns the environment variable that puts a process under this Control.
 func (c *Control) Env() string { return EnvDir + "=" + c.dir }
 
-// Arm gives an order to current and future processes. It replaces an order for the same point that no process has followed yet.
+// Arm issues an order to current and future processes. It replaces an order for the same point that no process has followed yet.
 func (c *Control) Arm(o Order) error {
 	o.Nth = max(o.Nth, 1)
 	return c.locked(func() error { return c.write(o) })
@@ -84,10 +85,10 @@ func (c *Control) Disarm(p Point) (was bool, err error) {
 	return was, err
 }
 
-// Release releases the process that is held at a point. After Stop, the process also needs SIGCONT.
+// Release releases the process that is held at a crash point. After Stop, the process also needs SIGCONT.
 func (c *Control) Release(m Meeting) error { return os.Remove(c.holdFile(m)) }
 
-// Meetings returns all meetings so far, in their order.
+// Meetings returns all meetings so far, oldest first.
 func (c *Control) Meetings() ([]Meeting, error) {
 	f, err := os.Open(c.logFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -120,7 +121,7 @@ func (c *Control) Followed(p Point) (m Meeting, ok bool, err error) {
 	return m, ok, err
 }
 
-// meet records a hit, and takes the order for that point if there is one. The record must be visible before the process acts.
+// `meet` records a hit, and takes the order for that point if there is one. The record must be visible before the process acts.
 func (c *Control) meet(p Point, pid int) (m Meeting, err error) {
 	err = c.locked(func() error {
 		o, err := c.read(p)
@@ -157,7 +158,7 @@ func (c *Control) note(m Meeting) error {
 	return errors.Join(err, f.Close())
 }
 
-// read returns the order for a point, nil if there is none.
+// `read` returns the order for the given point, or nil if there is none.
 func (c *Control) read(p Point) (*Order, error) {
 	raw, err := os.ReadFile(c.orderFile(p))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -181,7 +182,7 @@ func (c *Control) write(o Order) error {
 	return os.WriteFile(c.orderFile(o.Point), raw, 0o644)
 }
 
-// locked runs f while holding the directory's lock. The kernel releases the lock of a process that dies.
+// `locked` runs f while holding the directory's lock. The kernel releases the lock of a process that dies.
 func (c *Control) locked(f func() error) error {
 	l, err := os.OpenFile(filepath.Join(c.dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {

@@ -16,7 +16,7 @@ const Enabled = true
 // directory returns the directory with the test's orders, or "" if there is none.
 var directory = sync.OnceValue(func() string { return os.Getenv(EnvDir) })
 
-// entrance lets only one goroutine of the process use the directory at a time. A stopped process must not hold the directory's
+// `entrance` lets only one goroutine of the process use the directory at a time. A stopped process must not hold the directory's
 // lock, or it would block all other processes.
 var entrance sync.Mutex
 
@@ -41,7 +41,7 @@ func Hit(p Point) {
 	}
 	switch m.Action {
 	case Kill:
-		_ = syscall.Kill(m.Pid, syscall.SIGKILL) // signalling the own process cannot fail
+		_ = syscall.Kill(m.Pid, syscall.SIGKILL) // a process can always signal itself
 		select {}
 	case Pause:
 		c.hold(m)
@@ -49,7 +49,7 @@ func Hit(p Point) {
 	}
 }
 
-// hold waits until the test releases the process.
+// `hold` waits until the test releases the process.
 func (c *Control) hold(m Meeting) {
 	for {
 		if _, err := os.Stat(c.holdFile(m)); err != nil {

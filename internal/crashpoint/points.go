@@ -6,7 +6,7 @@ import "slices"
 // publisher of a sink.
 type Point string
 
-// The points of a checkpoint, in the order in which it reaches them.
+// The crash points of a checkpoint, in the order in which the checkpoint reaches them.
 const (
 	// BeginCommitted: a checkpoint has begun, and no host has been notified.
 	BeginCommitted Point = "leader-begin-committed"
@@ -14,18 +14,18 @@ const (
 	BarrierSent Point = "host-barrier-sent"
 	// BarrierReceived: the operator has the barrier, and has not made the cut.
 	BarrierReceived Point = "operator-barrier-received"
-	// Sealed: the cut is made, and the host does not know.
+	// Sealed: the operator has made the cut, and the host does not know that yet.
 	Sealed Point = "operator-sealed"
-	// BarrierPassed: the host knows of the cut.
+	// BarrierPassed: the host has learned of the cut.
 	BarrierPassed Point = "host-barrier-passed"
-	// OutputSafe: the sinks have confirmed all output before the cut, and CheckpointReady is not sent. After a crash here the output is written
-	// again, unless the guarantee forbids it.
+	// OutputSafe: the sinks have confirmed all output before the cut, and CheckpointReady has not been sent yet. After a crash here
+	// the output is written again, unless the guarantee forbids it.
 	OutputSafe Point = "operator-output-safe"
 	// ReadySent: CheckpointReady is on its way to the host.
 	ReadySent Point = "operator-ready-sent"
 	// ReadyReceived: the host has received CheckpointReady.
 	ReadyReceived Point = "host-ready-received"
-	// UploadDone: the snapshot is written, and no ack names it.
+	// UploadDone: the snapshot is written, and no ack refers to it yet.
 	UploadDone Point = "host-upload-done"
 	// AckSent: the ack is on its way to the log.
 	AckSent Point = "host-ack-sent"
@@ -45,28 +45,27 @@ const (
 const (
 	// SpoolWritten: output of an operator is in the spool, in a segment that is open.
 	SpoolWritten Point = "host-spool-written"
-	// OutputUploaded: the output for a checkpoint is durable, and no ack names it (E2).
+	// OutputUploaded: the output for a checkpoint is durable, and no ack refers to it yet (E2).
 	OutputUploaded Point = "host-output-uploaded"
 	// OutputAcked: the ack of the output has been accepted.
 	OutputAcked Point = "host-output-acked"
 	// UnitCompleted: the publisher has seen that a checkpoint with one of the sink's units is completed, and has done nothing yet.
 	UnitCompleted Point = "publisher-unit-completed"
-	// ProducerInitialized: InitProducerId is answered, the marker is not read (E8).
+	// ProducerInitialized: the broker has answered InitProducerId, and the marker has not been read yet (E8).
 	ProducerInitialized Point = "publisher-producer-initialized"
-	// MarkerRead: the marker is read, and nothing is done with it (E9, E10).
+	// MarkerRead: the marker has been read, but not acted on yet (E9, E10).
 	MarkerRead Point = "publisher-marker-read"
-	// Producing: some records of a unit are on their way to the broker. It is reached at most once per batch.
+	// Producing: some records of a unit are on their way to the broker. This point is reached at most once per batch.
 	Producing Point = "publisher-producing"
 	// OffsetsSent: the marker is in the transaction, which is open.
 	OffsetsSent Point = "publisher-offsets-sent"
-	// CommitSent: the commit of the transaction is with the broker, and its answer is not
-	// read.
+	// CommitSent: the transaction's commit has been sent to the broker, and the answer has not been read yet.
 	CommitSent Point = "publisher-commit-sent"
 	// CommitAnswered: the unit is in the topic, and PUBLISHED is not recorded (E12).
 	CommitAnswered Point = "publisher-commit-answered"
 	// PublishedRecorded: the log knows that the unit is published.
 	PublishedRecorded Point = "publisher-published-recorded"
-	// BeginningWritten: the marker of the beginning is written, OPENED is not recorded (E13).
+	// BeginningWritten: the beginning marker has been written, and OPENED has not been recorded yet (E13).
 	BeginningWritten Point = "publisher-beginning-written"
 	// OpenedRecorded: the log knows that the sink is opened.
 	OpenedRecorded Point = "publisher-opened-recorded"

@@ -7,15 +7,15 @@ import (
 	"fmt"
 )
 
-// object is a part of Grafana's JSON model.
+// `object` is a part of Grafana's JSON model.
 type object = map[string]any
 
 var datasource = object{"type": "prometheus", "uid": "${datasource}"}
 
-// columns is the width of Grafana's grid.
+// `columns` is the width of Grafana's grid.
 const columns = 24
 
-// grid gives panels their ids and places, from left to right.
+// `grid` assigns ids and positions to panels, from left to right.
 type grid struct{ id, x, y, height int }
 
 func (g *grid) place(panel object, width, height int) object {
@@ -46,7 +46,7 @@ func (g *grid) panel(v view) object {
 	return g.place(panel, columns/3, 8)
 }
 
-// dashboard returns the whole file. Each panel is a line of it.
+// `dashboard` returns the content of the dashboard file, with one panel per line.
 func dashboard(metrics []metric) ([]byte, error) {
 	if len(metrics) == 0 {
 		return nil, errors.New("the page has no table of metrics")
@@ -78,7 +78,7 @@ func dashboard(metrics []metric) ([]byte, error) {
 	return append(bytes.ReplaceAll(text, []byte(`{"datasource":`), []byte("\n"+`{"datasource":`)), '\n'), err
 }
 
-// variable lets the reader choose among the values of a label: one, or several.
+// `variable` returns a dashboard variable that lets the reader choose one value of a label or, if `several` is set, more than one.
 func variable(label, title, series string, several bool) object {
 	const withTheTimeRange, alphabetical = 2, 1
 	v := object{

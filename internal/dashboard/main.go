@@ -1,5 +1,6 @@
-// Command dashboard writes docs/dashboard.json, a dashboard for Grafana, from the tables of docs/metrics.md: an overview,
-// and a panel for each metric. `make docs` runs it after it has written that page from what a node registers.
+// Command dashboard generates the Grafana dashboard docs/dashboard.json from the tables in docs/metrics.md. The dashboard contains
+// an overview and a panel for each metric. `make docs` runs this command after generating docs/metrics.md from the metrics that a
+// node registers.
 package main
 
 import (
@@ -32,7 +33,7 @@ func run() error {
 	return os.WriteFile(dashboardFile, text, 0o644)
 }
 
-// metric is a row of the page.
+// `metric` is a table row of docs/metrics.md.
 type metric struct {
 	// section is the heading above the metric's table.
 	section          string

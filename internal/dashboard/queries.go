@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// view describes the content of a panel. Queries use the dashboard's variables: job is the Prometheus job of a cluster, instance is
-// a node, and job_name is a Holdfast job.
+// `view` describes the content of a panel. Queries use the dashboard's variables: `job` is the Prometheus job of a cluster,
+// `instance` is a node, and `job_name` is a Holdfast job.
 type view struct {
 	title, description string
-	// kind is a type of Grafana panel, and unit is one of Grafana's units.
+	// `kind` is a Grafana panel type, and `unit` is a Grafana unit.
 	kind, unit string
 	queries    []query
 }
@@ -67,7 +67,7 @@ func legend(labels []string) string {
 	return "{{" + strings.Join(labels, "}} {{") + "}}"
 }
 
-// view returns the panel of a metric, by its type and its name.
+// `view` returns the metric's panel, which depends on the metric's type and name.
 func (m metric) view() view {
 	_, title, _ := strings.Cut(strings.TrimPrefix(m.name, "holdfast_"), "_")
 	v := view{description: m.help + "\n\n`" + m.name + "`", kind: "timeseries", unit: m.unit()}
@@ -95,7 +95,7 @@ func (m metric) view() view {
 	return v
 }
 
-// series returns the selector for a metric's series, the labels to group them by, and the function that combines the series of
+// `series` returns the selector for a metric's series, the labels to group them by, and the function that combines the series of
 // several nodes.
 func (m metric) series() (selector string, by []string, combine string) {
 	// Every node reports the same values for the replicated state, so a sum would count them once per node.
@@ -115,7 +115,7 @@ func (m metric) series() (selector string, by []string, combine string) {
 	return ofNodes, append([]string{"instance"}, m.labels...), combine
 }
 
-// unit returns the unit of a metric's panel. For a counter, that is the unit of its rate.
+// `unit` returns the unit of a metric's panel. For a counter, that is the unit of its rate.
 func (m metric) unit() string {
 	for _, u := range []struct{ suffix, unit string }{
 		{"_bytes_total", "Bps"}, {"_seconds_total", "percentunit"}, {"_ratio", "percentunit"}, {"_seconds", "s"}, {"_bytes", "bytes"},

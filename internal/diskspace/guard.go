@@ -1,7 +1,7 @@
 // Package diskspace keeps the files of jobs from filling the disk of a node, on which the Raft log depends.
 //
-// A [Guard] knows how much jobs may use and how much each of them does use. Writers ask it before they write, and wait
-// if there is no room. Its owner calls [Guard.Measure] regularly and suspends the job that the result names.
+// A [Guard] knows how much jobs may use and how much each of them does use. Writers ask the Guard before they write, and wait if
+// there is no room. The Guard's owner calls [Guard.Measure] regularly and suspends the job that the result names.
 package diskspace
 
 import (
@@ -28,15 +28,15 @@ var ErrFull = errors.New("the disk space for jobs on this node is used up")
 
 // Config describes the directory that a Guard watches.
 type Config struct {
-	// Dir has the files of jobs. A file or directory two levels below it whose name begins with the id of a subtask
-	// and a dash belongs to the job of that subtask.
+	// Dir is the directory that holds the files of jobs. An entry two levels below Dir belongs to a subtask's job if the entry's
+	// name begins with that subtask's id and a dash.
 	Dir string
 	// Limit limits the total size of the files below Dir. If it is 0, only the file system's size limits them.
 	Limit int64
 	// JobOf returns the job of a subtask, or "". Runs reports whether a job is neither suspended nor ended.
 	JobOf func(subtask uint64) string
 	Runs  func(job string) bool
-	// Evict removes files that are only kept to save downloads, with about the given total size.
+	// Evict removes about the given number of bytes of files that are kept only to avoid downloads.
 	Evict func(bytes int64)
 	// Stopped is closed when the owner stops calling Measure. From then on, writes fail instead of waiting.
 	Stopped <-chan struct{}
@@ -54,7 +54,7 @@ type Guard struct {
 	mu        sync.Mutex
 	allowance int64
 	// byJob holds the bytes of each job, and under "" the bytes of temporary files and copies. Each value is the last measurement
-	// plus the bytes written since then. The field since holds only the bytes written since then.
+	// plus the bytes written since then. `since` holds only the bytes written since then.
 	byJob, since map[string]int64
 	used         int64            // the sum of byJob
 	unlinked     int64            // bytes of open files without a name
@@ -68,7 +68,7 @@ type waiter struct {
 	bytes int64
 }
 
-// New returns a guard that allows everything until it has measured.
+// New returns a guard that allows everything until its first measurement.
 func New(cfg Config) *Guard {
 	if cfg.Space == nil {
 		cfg.Space = func() (int64, int64, error) { return space(cfg.Dir) }
@@ -79,10 +79,10 @@ func New(cfg Config) *Guard {
 	}
 }
 
-// share returns a percentage of the allowance. The caller holds mu.
+// `share` returns the given percentage of the allowance. The caller holds mu.
 func (g *Guard) share(percent int64) int64 { return g.allowance / 100 * percent }
 
-// add counts bytes that are about to be written. The caller holds mu.
+// `add` counts n bytes that the job is about to write. The caller holds mu.
 func (g *Guard) add(job string, n int64) {
 	before := g.used
 	g.byJob[job] += n
@@ -109,7 +109,7 @@ func (g *Guard) poke() {
 	}
 }
 
-// largest returns the job with the most bytes among those that match, or "". The caller holds mu.
+// `largest` returns the job with the most bytes among those that `match` accepts, or "". The caller holds mu.
 func (g *Guard) largest(match func(job string) bool) (largest string) {
 	for job, n := range g.byJob {
 		if job != "" && match(job) && (largest == "" || n > g.byJob[largest] || n == g.byJob[largest] && job < largest) {
@@ -125,12 +125,13 @@ func anyJob(string) bool { return true }
 // largest job is stopped. The caller holds mu.
 func (g *Guard) tooMuch(n int64) bool { return g.used-g.byJob[""]+n > g.share(stopPercent) }
 
-// fits reports whether a job may write n bytes now. The caller holds mu.
+// `fits` reports whether a job may write n bytes now. The caller holds mu.
 func (g *Guard) fits(job string, n int64) bool {
 	return g.used+n <= g.allowance && (!g.tooMuch(n) || g.largest(anyJob) != job)
 }
 
-// await asks for a measurement and waits for it, or until ctx ends. The caller holds mu, which is released meanwhile.
+// `await` requests a measurement, and waits until the measurement is done or ctx ends. The caller holds mu, which is released
+// during the wait.
 func (g *Guard) await(ctx context.Context, w *waiter) {
 	measured := g.measured
 	g.waiting[w] = true

@@ -19,9 +19,9 @@ type Usage struct {
 	Used, Allowance int64
 	// Limited is set if the allowance comes from Config.Limit, and not from the free space of the file system.
 	Limited bool
-	// ByJob has the bytes of each job.
+	// ByJob holds the number of bytes that each job uses.
 	ByJob map[string]int64
-	// Largest is the job with the most bytes, if the files of all take more than 80 % of the allowance.
+	// Largest is the job with the most bytes, if all files together take more than 80 % of the allowance.
 	Largest string
 	// Suspend is the job that must be suspended, if any.
 	Suspend string
@@ -64,7 +64,7 @@ func (g *Guard) Measure() (Usage, error) {
 	return u, err
 }
 
-// measureOnce replaces the counts with the sizes on the disk. The result excess is how many bytes of copies should be evicted.
+// measureOnce replaces the counts with the sizes on the disk. `excess` is how many bytes of copies should be evicted.
 func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	g.mu.Lock()
 	clear(g.since)
@@ -107,7 +107,7 @@ func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	return u, wanted - g.share(evictPercent), nil
 }
 
-// judge returns the job to warn about and the job to suspend. The caller holds mu.
+// `judge` returns the job to warn about and the job to suspend. The caller holds mu.
 func (g *Guard) judge(runs map[string]bool) (warn, suspend string) {
 	largest := g.largest(anyJob)
 	if g.used > g.share(warnPercent) {
@@ -129,7 +129,7 @@ func (g *Guard) judge(runs map[string]bool) (warn, suspend string) {
 	return largest, g.largest(func(job string) bool { return blocked[job] && runs[job] })
 }
 
-// walk returns the bytes below the directory by job. A file with several names counts once.
+// `walk` returns the number of bytes that each job uses below the directory. A file with several hard links counts once.
 func (g *Guard) walk() (map[string]int64, error) {
 	byJob, seen := map[string]int64{}, map[uint64]bool{}
 	job, depth := "", strings.Count(filepath.Clean(g.cfg.Dir), string(filepath.Separator))
@@ -169,7 +169,7 @@ func (g *Guard) walk() (map[string]int64, error) {
 	return byJob, err
 }
 
-// owner returns the job that a name of the form SUBTASK-... belongs to, or "".
+// `owner` returns the job that a name of the form SUBTASK-... belongs to, or "".
 func (g *Guard) owner(name string) string {
 	number, _, _ := strings.Cut(name, "-")
 	subtask, err := strconv.ParseUint(number, 10, 64)
@@ -179,7 +179,7 @@ func (g *Guard) owner(name string) string {
 	return g.cfg.JobOf(subtask)
 }
 
-// space returns the size and the free bytes of the file system that contains a directory, which need not exist yet.
+// `space` returns the total and free bytes of the file system that contains `dir`. The directory need not exist yet.
 func space(dir string) (total, free int64, err error) {
 	var s syscall.Statfs_t
 	for err = syscall.Statfs(dir, &s); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); err = syscall.Statfs(dir, &s) {

@@ -1,5 +1,5 @@
-// Package flinkunits parses the values of settings: durations, sizes, whole numbers and booleans. It reads and writes them as Flink's
-// configuration does (TimeUtils and MemorySize), so that a value can be copied from one to the other.
+// Package flinkunits parses the values of settings: durations, sizes, whole numbers and booleans. It reads and writes them as
+// Flink's configuration does (TimeUtils and MemorySize), so that a value can be copied between Flink and Holdfast.
 package flinkunits
 
 import (
@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// durationUnits are Flink's labels, the largest unit first. The first label of
-// each is the one that FormatDuration writes.
+// durationUnits lists Flink's unit labels, largest unit first. FormatDuration writes the first label of a unit.
 var durationUnits = []struct {
 	unit   time.Duration
 	labels []string
@@ -107,7 +106,7 @@ func parseISO(text string) (d time.Duration, ok bool, err error) {
 	return d, true, nil
 }
 
-// split cuts a text into its number and the label of its unit, in lower case.
+// `split` splits text into its number and its unit label. The label is returned in lower case.
 func split(text string) (uint64, string, error) {
 	trimmed := strings.TrimSpace(text)
 	if trimmed == "" {

@@ -55,13 +55,14 @@ func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 // Join returns the pieces of a message as one buffer, which the caller must free.
 func Join(data mem.BufferSlice) mem.Buffer { return data.MaterializeToBuffer(buffers) }
 
-// Buffers returns the pool, for the frames of a connection. Unlike gRPC's pool, it does not clear a buffer before a frame is read into it.
+// Buffers returns the pool for a connection's frames. Unlike gRPC's pool, this pool does not clear a buffer before a frame is read
+// into it.
 func Buffers() mem.BufferPool { return buffers }
 
-// buffers is the pool that all connections share.
+// `buffers` is the pool that all connections share.
 var buffers = new(pool)
 
-// pool holds buffers by their size, which is a power of two. They are handed out without being cleared.
+// `pool` holds buffers grouped by size, which is a power of two. Buffers are handed out without being cleared.
 type pool [maxBits + 1]sync.Pool
 
 // maxBits is the base-2 logarithm of the largest message size.

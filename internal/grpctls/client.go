@@ -27,7 +27,7 @@ type Settings struct {
 	// Files names the TLS files. Setting the CA turns TLS on. The certificate and the key are for nodes that require one.
 	Files tlsfiles.Files
 	// ServerName is the name that the nodes' certificates must have, instead of the dialed host. ServerNameSetting names the
-	// setting that it came from.
+	// setting that supplied ServerName.
 	ServerName, ServerNameSetting string
 	// Token is presented with or without TLS. Environment and Override omit it, because their results are printed.
 	Token Token
@@ -58,8 +58,8 @@ func (s Settings) Environment() []string {
 	return out
 }
 
-// Override returns environment variables that make a process use exactly these settings, whatever it inherits. Unset ones are included as
-// empty.
+// Override returns environment variables that make a process use exactly these settings, whatever it inherits. Unset settings are
+// included as empty variables.
 func (s Settings) Override() []string {
 	return []string{
 		CAVariable + "=" + s.Files.CA.Name, CertVariable + "=" + s.Files.Cert.Name, KeyVariable + "=" + s.Files.Key.Name,
@@ -91,8 +91,7 @@ type Client struct {
 	bearer     *Bearer
 }
 
-// Open reads the files. A file that cannot be used is an error that names it and
-// the setting.
+// Open reads the TLS files. If a file cannot be used, the error names the file and its setting.
 func (s Settings) Open() (*Client, error) {
 	bearer, err := s.Token.Open()
 	if err = cmp.Or(s.check(), err); err != nil || !s.On() {
@@ -141,7 +140,7 @@ type Credentials struct {
 	refusal *atomic.Pointer[error]
 }
 
-// Refusal returns why the newest handshake failed, nil if it did not.
+// Refusal returns the reason why the latest handshake failed, or nil if it did not fail.
 func (c *Credentials) Refusal() error {
 	if c.refusal == nil {
 		return nil

@@ -32,13 +32,12 @@ type server struct {
 	log *slog.Logger
 }
 
-// NewServer returns the credentials of a server's port. Refused connections are
-// logged.
+// NewServer returns the credentials for a server's port. Refused connections are logged.
 func NewServer(files *tlsfiles.Source, log *slog.Logger) credentials.TransportCredentials {
 	return &server{credentials.NewTLS(files.Server(protocol)), log}
 }
 
-// tlsRecord is the first byte of a connection with TLS.
+// tlsRecord is the first byte of a TLS connection.
 const tlsRecord = 22
 
 // firstByte is a connection whose first byte has been peeked at.
@@ -96,8 +95,8 @@ func (s *server) Clone() credentials.TransportCredentials {
 	return &server{s.TransportCredentials.Clone(), s.log}
 }
 
-// heldConn ignores Close while it is held, because gRPC would close it before the peer has learned the reason. The caller closes it
-// after a failed handshake. Bytes read meanwhile are kept, since they may turn out not to be TLS.
+// heldConn ignores Close while it is held, because gRPC would close the connection before the peer has learned the reason. The
+// caller closes the connection after a failed handshake. Bytes read meanwhile are kept, since they may turn out not to be TLS.
 type heldConn struct {
 	net.Conn
 	hold atomic.Bool

@@ -32,7 +32,7 @@ type Token struct {
 	ValueSetting, FileSetting string
 }
 
-// TokenFromEnvironment returns the token of a process.
+// TokenFromEnvironment returns the token that a process's environment variables specify.
 func TokenFromEnvironment(getenv func(string) string) Token {
 	return Token{Value: getenv(TokenVariable), File: getenv(TokenFileVariable), ValueSetting: TokenVariable, FileSetting: TokenFileVariable}
 }
@@ -71,8 +71,8 @@ func (t Token) read() (string, error) {
 // Bearer presents a token. A nil Bearer presents no token.
 type Bearer struct {
 	token Token
-	// The field last holds the previous token. It is used while the file cannot be read, because the file may be in the middle of
-	// being replaced.
+	// `last` holds the previous token. It is used while the file cannot be read, because the file may be in the middle of being
+	// replaced.
 	last atomic.Pointer[string]
 }
 
@@ -93,7 +93,8 @@ func (t Token) Open() (*Bearer, error) {
 	return b, nil
 }
 
-// For returns the dial option that presents the token at an address. Calls fail rather than send the token in plaintext beyond this machine.
+// For returns the dial option that presents the token to the given address. Calls fail rather than send the token in plaintext
+// beyond this machine.
 func (b *Bearer) For(address string) grpc.DialOption {
 	if b == nil {
 		return grpc.EmptyDialOption{}
@@ -106,7 +107,7 @@ type bearerTo struct {
 	address string
 }
 
-// RequireTransportSecurity implements credentials.PerRPCCredentials. Loopback needs none.
+// RequireTransportSecurity implements credentials.PerRPCCredentials. It returns false, because loopback connections need no TLS.
 func (bearerTo) RequireTransportSecurity() bool { return false }
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.

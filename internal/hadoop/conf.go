@@ -1,4 +1,4 @@
-// Package hadoop reads the default name node from Hadoop's configuration, for directories that name none.
+// Package hadoop reads the default name node from Hadoop's configuration, for HDFS URLs that do not specify one.
 package hadoop
 
 import (
@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// DefaultNameNode returns the name node for hdfs:///path: the authority of fs.defaultFS in core-site.xml of HADOOP_CONF_DIR, or else of
-// HADOOP_HOME. It returns "" if there is none, or if the default file system is not HDFS.
+// DefaultNameNode returns the name node for hdfs:///path. That is the authority part of fs.defaultFS in core-site.xml, which is
+// looked up under HADOOP_CONF_DIR or else HADOOP_HOME. It returns "" if there is no such setting, or if the default file system is
+// not HDFS.
 func DefaultNameNode() string {
 	for _, dir := range []string{os.Getenv("HADOOP_CONF_DIR"), below("HADOOP_HOME", "etc/hadoop"), below("HADOOP_HOME", "conf")} {
 		if dir == "" {

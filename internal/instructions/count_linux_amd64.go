@@ -29,10 +29,10 @@ var childEnv = []string{
 	"GODEBUG=asyncpreemptoff=1,memprofilerate=0,cpu.erms=off,cpu.fsrm=off,cpu.avx=off,cpu.avx2=off,cpu.avx512f=off",
 }
 
-// patience is how long a child may take. It guards against a hanging child, and says nothing about speed.
+// `patience` is how long a child may take. It guards against a hanging child, and says nothing about speed.
 const patience = time.Minute
 
-// mark is the signal that the child sends itself, so that its tracer sees it stop.
+// `mark` is the signal that the child sends itself, so that its tracer sees the child stop.
 const mark = unix.SIGUSR1
 
 func inChild() bool { return os.Getenv(childVariable) != "" }
@@ -41,8 +41,9 @@ func stop() {
 	_, _, _ = syscall.RawSyscall(unix.SYS_TGKILL, uintptr(os.Getpid()), uintptr(unix.Gettid()), uintptr(mark))
 }
 
-// count runs the named test again in a child process, and counts the instructions of the marking thread from one mark to the next.
-// The cheapest of the marked batches counts, because now and then a batch needs more memory than the others, or receives a message.
+// `count` runs the named test again in a child process, and counts the instructions of the marking thread from one mark to the
+// next. It returns the count of the cheapest batch, because now and then a batch needs more memory than the others, or receives a
+// message.
 func count(test string, profiled bool) (best steps, err error) {
 	done := make(chan struct{})
 	go func() {
@@ -97,7 +98,7 @@ func countHere(test string, profiled bool) (best steps, err error) {
 // child is a process that this thread traces.
 type child struct{ pid int }
 
-// end kills the child, wherever it is, and waits for it.
+// `end` kills the child in whatever state it is, and waits for it to exit.
 func (c child) end() {
 	_ = unix.Kill(c.pid, unix.SIGKILL)
 	for {
@@ -109,7 +110,7 @@ func (c child) end() {
 	}
 }
 
-// wait waits for one thread of the child, or for any.
+// `wait` waits for one given thread of the child, or for any of its threads.
 func (c child) wait(tid int, status *unix.WaitStatus) (int, error) {
 	for {
 		tid, err := unix.Wait4(tid, status, unix.WALL|unix.WNOTHREAD, nil)
@@ -119,7 +120,7 @@ func (c child) wait(tid int, status *unix.WaitStatus) (int, error) {
 	}
 }
 
-// begin takes control of the child at the start of its program.
+// `begin` takes control of the child at the start of its program.
 func (c child) begin() error {
 	var status unix.WaitStatus
 	if _, err := c.wait(c.pid, &status); err != nil {
@@ -131,7 +132,7 @@ func (c child) begin() error {
 	return c.fixRandom()
 }
 
-// batch counts the instructions from the next mark to the one after it.
+// `batch` counts the instructions from the next mark to the one after it.
 func (c child) batch(profiled bool) (s steps, err error) {
 	tid, err := c.runToMark()
 	if err != nil {
@@ -186,7 +187,7 @@ func (c child) fixRandom() error {
 	return errors.New("the child has no AT_RANDOM")
 }
 
-// runToMark lets all threads run until one of them marks, and returns that one.
+// runToMark lets all threads run until one of them sends the mark signal, and returns that thread.
 func (c child) runToMark() (int, error) {
 	threads, err := c.threads()
 	if err != nil {
@@ -221,8 +222,8 @@ func (c child) runToMark() (int, error) {
 	}
 }
 
-// proceed resumes a thread, with a signal or 0. It is not an error if the thread is gone, or has not stopped yet and will be waited
-// for.
+// `proceed` resumes a thread and delivers `signal`, which may be 0. It is not an error if the thread is gone, or has not stopped
+// yet and will be waited for.
 func proceed(tid int, signal unix.Signal) error {
 	if err := unix.PtraceCont(tid, int(signal)); !errors.Is(err, unix.ESRCH) {
 		return err
@@ -241,9 +242,9 @@ func (c child) threads() (tids []int, err error) {
 	return tids, err
 }
 
-// freezeOthers stops all threads but one. Only that thread may run Go code (GOMAXPROCS), so the others are waiting anyway, except
-// for the runtime's monitor, which would occasionally preempt it. They are stopped while they wait in the kernel, and so hold no
-// lock.
+// freezeOthers stops all threads except `but`. Only that thread may run Go code (GOMAXPROCS), so the others are waiting anyway,
+// except for the runtime's monitor, which would occasionally preempt it. The others are stopped while they wait in the kernel, and
+// so hold no lock.
 func (c child) freezeOthers(but int) error {
 	threads, err := c.threads()
 	if err != nil {
@@ -259,7 +260,7 @@ func (c child) freezeOthers(but int) error {
 	return nil
 }
 
-// freeze stops a thread. It returns false if the thread was not waiting, and keeps running.
+// `freeze` stops a thread. If the thread was not waiting, it keeps running and `freeze` returns false.
 func (c child) freeze(tid int) (frozen bool, err error) {
 	var status unix.WaitStatus
 	if err := unix.Tgkill(c.pid, tid, unix.SIGSTOP); errors.Is(err, unix.ESRCH) {

@@ -44,10 +44,10 @@ type Cost struct {
 	Allocations uint64 `json:"allocations_a_batch"`
 }
 
-// room is the factor by which a cost may exceed the recorded cost.
+// `room` is the factor by which a cost may exceed the recorded cost.
 const room = 1.1
 
-// The method over describes the counts that exceed the limits.
+// `over` returns a description of each count that exceeds its limit in l.
 func (c Cost) over(l Cost) (found []string) {
 	if limit := l.Instructions * room; c.Instructions > limit {
 		found = append(found, fmt.Sprintf("a record takes %.1f instructions, at most %.1f are allowed (%.1f and a tenth)", c.Instructions, limit, l.Instructions))
@@ -64,7 +64,7 @@ type steps struct {
 	at  map[uintptr]int64 // the counts by address, if a profile was requested
 }
 
-// rounds is how often a batch is run. The first rounds warm up, and the last ones are counted.
+// `rounds` is the number of times a batch is run. The first rounds warm up, and the last `counted` rounds are counted.
 const rounds, counted = 5, 2
 
 // Meter marks the start and the end of the work that is measured.
@@ -108,8 +108,8 @@ func (m *Meter) End() {
 	m.open = false
 }
 
-// allocations runs the batches in this process and counts their allocations. It uses one processor, so that other goroutines, which
-// allocate too, rarely interfere.
+// `allocations` runs the batches in this process and counts their allocations. It uses one processor, so that other goroutines,
+// which allocate too, rarely interfere.
 func allocations(run func(m *Meter)) uint64 {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	m := Meter{allocations: math.MaxUint64}
@@ -117,7 +117,7 @@ func allocations(run func(m *Meter)) uint64 {
 	return m.allocations
 }
 
-// settled returns the allocation count once other goroutines have finished their pending work.
+// `settled` returns the allocation count once other goroutines have finished their pending work.
 func settled() uint64 {
 	before := mallocs()
 	for range 100 {
@@ -137,11 +137,11 @@ func mallocs() uint64 {
 	return s.Mallocs
 }
 
-// Check fails the test if the work that the function run does between Begin and End, with the given records per batch, exceeds the
-// package's limits for this test. That function is called both here and in a child process, so the test must have no other effects.
+// Check fails the test if the work that `run` does between Begin and End exceeds the package's limits for this test. `records` is
+// the number of records per batch. `run` is called both here and in a child process, so the test must have no other effects.
 //
-// If instructions cannot be counted, only allocations are compared, and the test is skipped with the reason. In CI (CI=true) it
-// fails instead, so that the check cannot be skipped everywhere.
+// If instructions cannot be counted, only allocations are compared, and the test is skipped with the reason. In CI (CI=true) the
+// test fails instead, so that the check cannot be skipped everywhere.
 func Check(t *testing.T, records int, run func(m *Meter)) {
 	t.Helper()
 	switch {

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
-// Connection holds the connection settings from a client's properties. Its setters write into it, so it must not be copied between
-// [Connection.Setters] and [Table.Parse].
+// Connection holds the connection settings from a client's properties. The setters write into the Connection, so it must not be
+// copied between [Connection.Setters] and [Table.Parse].
 type Connection struct {
 	servers   []string
 	port      string // the default port of servers; if empty, each must name one
@@ -27,7 +27,7 @@ type Connection struct {
 
 	verify string // enable.ssl.certificate.verification
 	family string // broker.address.family
-	// revoked is the file with lists of revoked certificates: ssl.crl.location.
+	// `revoked` is the file that holds certificate revocation lists (ssl.crl.location).
 	revoked string
 	// Only librdkafka has these: the key's password, and a PKCS#12 store with its password.
 	keyPassword, store, storePassword string
@@ -63,8 +63,8 @@ func (c *Connection) Setters() map[string]Setter {
 	return setters
 }
 
-// JavaSetters returns the properties that only Java clients have, or that mean something else there: a store is in PEM, where librdkafka has
-// PKCS#12.
+// JavaSetters returns the properties that only Java clients have, or that mean something else there: a Java key store is in PEM,
+// whereas librdkafka's is in PKCS#12.
 func (c *Connection) JavaSetters() map[string]Setter {
 	pem := Only("PEM", "only PEM is supported; export the store with keytool and openssl")
 	setters := map[string]Setter{
@@ -110,7 +110,7 @@ func (c *Connection) setServers(value string) error {
 	return nil
 }
 
-// Options returns the client options for these settings. It reads the files that they name once, now.
+// Options returns the client options for these settings. Files that the settings name are read once, during this call.
 func (c *Connection) Options() ([]kgo.Opt, error) {
 	security, err := c.security()
 	if err != nil {

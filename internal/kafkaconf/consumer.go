@@ -47,8 +47,8 @@ func newConsumer() *consumer {
 //
 // # Errors
 //
-// It returns [ErrNotUnderstood], with the name, if a property or its value is not supported here. Other errors mean that a named
-// file does not exist or may not be read.
+// Consumer returns [ErrNotUnderstood], with the property's name, if a property or its value is not supported here. Other errors
+// mean that a named file does not exist or may not be read.
 func Consumer(properties map[string]string, change ...func(*Connection)) ([]kgo.Opt, Fetch, error) {
 	c := newConsumer()
 	for _, f := range change {

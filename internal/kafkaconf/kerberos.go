@@ -52,7 +52,7 @@ func (l *kerberosLogin) sasl(readFile func(string) ([]byte, error)) (sasl.Mechan
 	return kerberos.Auth{Client: c, Service: l.service}.AsMechanismWithClose(), nil
 }
 
-// krb5Conf reads the configuration where every program looks for it.
+// krb5Conf reads the Kerberos configuration from the standard location.
 func krb5Conf() (*config.Config, error) {
 	name := os.Getenv("KRB5_CONFIG")
 	if name == "" {
@@ -96,8 +96,8 @@ func readKeytab(value string, readFile func(string) ([]byte, error)) (*keytab.Ke
 	return tab, nil
 }
 
-// The function whole restores the end of a keytab that was trimmed when it was read as a text secret. Its last number may look like
-// a line ending.
+// `whole` restores the end of a keytab that was trimmed when it was read as a text secret. A keytab's last number may look like a
+// line ending.
 func whole(tab []byte) []byte {
 	end := 2
 	for end+4 <= len(tab) {

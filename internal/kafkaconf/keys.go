@@ -39,7 +39,7 @@ func (c *Connection) fromStore() (tls.Certificate, error) {
 	return pair, nil
 }
 
-// decrypted returns a key in PEM without its password. Other blocks stay as they are.
+// `decrypted` returns the PEM text with its key decrypted. Other PEM blocks are left unchanged.
 func decrypted(key []byte, password string) ([]byte, error) {
 	var out []byte
 	for rest := key; ; {

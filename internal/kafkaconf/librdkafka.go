@@ -22,12 +22,12 @@ func notUnderstood(err error) error {
 	return fmt.Errorf("%w: %w", ErrNotUnderstood, err)
 }
 
-// Confined is a property that marks clients which a node creates for a program. Such clients read no file, and use no ticket or role of the
-// machine.
+// Confined is a property that marks the clients that a node creates for a program. Such clients read no files, and do not use the
+// machine's tickets or roles.
 const Confined = "security.confined"
 
-// likeLibrdkafka converts the properties of a librdkafka client into options. It ignores the properties listed in the parameter
-// without. Files are read by this process, unless the properties include [Confined].
+// likeLibrdkafka converts the properties of a librdkafka client into options. It ignores the properties listed in `without`. Files
+// are read by this process, unless the properties include [Confined].
 func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, without []string) ([]kgo.Opt, error) {
 	c.port = "9092"
 	_, confined := properties[Confined]
@@ -50,7 +50,7 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	return c.Options()
 }
 
-// withEffect drops the properties that have no effect: those listed in the parameter without, and the TLS and SASL properties that
+// withEffect drops the properties that have no effect: those listed in `without`, and the TLS and SASL properties that
 // security.protocol does not use. librdkafka ignores those too.
 func withEffect(t Table, properties map[string]string, without []string) map[string]string {
 	protocol := strings.ToUpper(properties["security.protocol"])
@@ -66,8 +66,7 @@ func withEffect(t Table, properties map[string]string, without []string) map[str
 	return given
 }
 
-// IgnoredByConsumer returns the names of properties that librdkafka has and [Consumer] ignores, although they may
-// have an effect there.
+// IgnoredByConsumer returns the names of the properties that [Consumer] ignores although they may have an effect in librdkafka.
 func IgnoredByConsumer(properties map[string]string) []string {
 	return ignored(newConsumer().table(), properties, consumerWithoutEffect)
 }
@@ -122,7 +121,7 @@ var withoutEffect = []string{
 	"debug", "log_level", "log.thread.name", "log.connection.close", "statistics.interval.ms",
 }
 
-// The method always returns the librdkafka properties of all clients that allow only one value here.
+// `always` returns setters for the librdkafka properties that are common to all clients and allow only one value here.
 func (c *Connection) always() map[string]Setter {
 	return map[string]Setter{
 		// In librdkafka, this limits how long a broker may take to answer.

@@ -29,7 +29,7 @@ type oauthLogin struct {
 	extensions        map[string]string
 }
 
-// setEndpoint sets the address of the token endpoint. As in KIP-768, it may also be a file.
+// setEndpoint sets the address of the token endpoint. As in KIP-768, the endpoint may also be a file.
 func (l *oauthLogin) setEndpoint(value string) error {
 	u, err := url.Parse(value)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http" || u.Host == "") && (u.Scheme != "file" || u.Path == "") {
@@ -64,7 +64,7 @@ func Tokens(properties map[string]string, change ...func(*Connection)) (func(con
 	return c.tokens()
 }
 
-// tokens returns the function that supplies a token for each connection. The token comes from the program, the properties, or the
+// `tokens` returns the function that supplies a token for each connection. The token comes from the program, the properties, or the
 // endpoint.
 func (c *Connection) tokens() (func(context.Context) (Token, error), error) {
 	l := &c.login.oauth

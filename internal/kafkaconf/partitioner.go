@@ -16,7 +16,7 @@ const LibrdkafkaPartitioner = "consistent_random"
 // partitioners lists the partitioners of librdkafka.
 var partitioners = []string{"consistent_random", "consistent", "murmur2_random", "murmur2", "fnv1a_random", "fnv1a", "random"}
 
-// Placing chooses the partition for records that name none.
+// Placing chooses the partition for records that do not specify one.
 type Placing struct {
 	hash     func(key []byte, partitions int) int
 	anywhere func(key []byte) bool // reports whether a record with this key may go to any partition
@@ -46,7 +46,8 @@ func PlacingOf(name string) Placing {
 	return Placing{byMurmur2, null}
 }
 
-// Partition returns the partition for a key, which is nil if the record has none. The result free is true if any partition will do.
+// Partition returns the partition for a record's key. `key` is nil if the record has no key. `free` is true if any partition will
+// do.
 func (p Placing) Partition(key []byte, partitions int) (partition int, free bool) {
 	if p.anywhere(key) {
 		return 0, true
@@ -82,7 +83,7 @@ func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
 type placingOfTopic struct {
 	Placing
 	sticky kgo.TopicPartitioner
-	// chosen is the partition that the current record names, if any. kgo asks twice for the partition of a record that starts a
+	// `chosen` is the partition that the current record names, if any. kgo asks twice for the partition of a record that starts a
 	// batch, and has written the first answer into the record by then.
 	chosen int32
 	free   bool // the current record may go to any partition

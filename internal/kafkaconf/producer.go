@@ -13,7 +13,7 @@ import (
 
 // Produce holds a producer's limits on records that wait for an acknowledgement.
 type Produce struct {
-	// Queue is queue.buffering.max.messages, and queue.buffering.max.kbytes in bytes.
+	// Queue holds queue.buffering.max.messages and queue.buffering.max.kbytes, the latter converted to bytes.
 	Queue Queue
 	// Timeout is message.timeout.ms. kgo's own timeout is unsuitable, because it counts from a record's timestamp, which may be an
 	// event time from last year.
@@ -23,15 +23,15 @@ type Produce struct {
 	Compressed bool
 }
 
-// Queue limits a number of records and their bytes. A limit of 0 means that it was not given.
+// Queue limits the number of records and their total size in bytes. A limit of 0 means that the limit was not set.
 type Queue struct{ Records, Bytes int }
 
 const (
 	// metadataPause is the minimum time between two metadata requests. Until the next one, nothing is written to a partition whose
 	// leader has died.
 	metadataPause = 250 * time.Millisecond
-	// unknownTopicTries is how often a topic may be unknown before its records fail: half a
-	// minute, which is librdkafka's topic.metadata.propagation.max.ms.
+	// unknownTopicTries is how many times a topic may be reported as unknown before its records fail. The tries take half a minute,
+	// which is librdkafka's topic.metadata.propagation.max.ms.
 	unknownTopicTries = 120
 )
 
@@ -68,7 +68,7 @@ const (
 	usualLevel = -1
 )
 
-// The constant most is the largest value of librdkafka's whole numbers.
+// `most` is the largest value of librdkafka's whole numbers.
 const most = 1<<31 - 1
 
 // Producer converts the librdkafka properties of a producer to franz-go options. A record whose Partition is not negative goes to that
@@ -199,7 +199,7 @@ var producerWithoutEffect = append([]string{
 // Partitioner returns a setter that accepts the name of a librdkafka partitioner.
 func Partitioner(field *string) Setter { return OneOf(field, partitioners...) }
 
-// JavaOnly are properties of Java's producer that cannot work here, with what to write instead.
+// JavaOnly maps each Java producer property that cannot work here to advice on what to set instead.
 var JavaOnly = map[string]string{
 	"key.serializer":          "the program serializes its records itself; leave it out",
 	"value.serializer":        "the program serializes its records itself; leave it out",

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// The mechanisms of SASL.
+// The SASL mechanisms.
 const (
 	mechanismPlain    = "PLAIN"
 	mechanismScram256 = "SCRAM-SHA-256"
@@ -71,7 +71,7 @@ type Surroundings struct {
 	Machine bool
 }
 
-// missing returns the name of a property that the mechanism needs but that is not given, or "".
+// `missing` returns the name of a property that the mechanism needs but that is not given, or "".
 func missing(mechanism string, given map[string]string, around Surroundings) string {
 	first := func(names ...string) string {
 		for _, name := range names {

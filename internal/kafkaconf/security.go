@@ -32,7 +32,7 @@ func (c *Connection) addMaterial(setters map[string]Setter, names ...string) {
 	}
 }
 
-// security returns the options for TLS and SASL.
+// `security` returns the options for TLS and SASL.
 func (c *Connection) security() ([]kgo.Opt, error) {
 	var opts []kgo.Opt
 	var secure *tls.Config
@@ -118,7 +118,7 @@ func (c *Connection) tls() (*tls.Config, error) {
 	return config, nil
 }
 
-// authorities returns the CA certificates from the given properties, or nil to use the system's.
+// `authorities` returns the CA certificates from the given properties, or nil to use the system's.
 func (c *Connection) authorities(names ...string) (pool *x509.CertPool, err error) {
 	for _, name := range names {
 		pem, _, err := c.first(name)
@@ -151,8 +151,8 @@ func anyName(c *tls.Config) {
 	}
 }
 
-// The method first returns the content of the first of the properties that is set: its value, or the file that it names. Errors
-// never contain that content.
+// `first` finds the first of the named properties that is set, and returns its value or the content of the file that it names.
+// Errors never contain that content.
 func (c *Connection) first(names ...string) (pem []byte, name string, err error) {
 	for _, name := range names {
 		value, ok := c.material[name]

@@ -102,7 +102,7 @@ func (p problems) Error() string {
 // Unwrap returns the errors, for errors.Is.
 func (p problems) Unwrap() []error { return p }
 
-// shown returns a value as an error may show it.
+// `shown` returns the value in a form that is safe to show in an error.
 func shown(name, value string) string {
 	if strings.Contains(name, "password") || strings.Contains(name, "key") || strings.Contains(name, "pem") || strings.Contains(name, "username") ||
 		strings.Contains(name, "secret") || strings.HasSuffix(name, "token") {
@@ -133,7 +133,7 @@ type unknownError struct{ what, known string }
 // Error implements error.
 func (e *unknownError) Error() string { return e.what + "; it knows " + e.known }
 
-// together checks the properties that depend on each other.
+// `together` checks the properties that depend on each other.
 func (t Table) together(given map[string]string) error {
 	protocol := strings.ToUpper(given["security.protocol"])
 	if hasReference(protocol) {
@@ -160,7 +160,7 @@ func (t Table) together(given map[string]string) error {
 	return nil
 }
 
-// needs returns the protocols with which a property would have an effect, if it has none with the given protocol.
+// `needs` returns the protocols under which the named property has an effect, if the property has no effect under `protocol`.
 func needs(name, protocol string) string {
 	switch {
 	case strings.HasPrefix(name, "sasl.") && !strings.HasPrefix(protocol, "SASL_"):

@@ -14,7 +14,7 @@ func Text(field *string) Setter {
 	return func(value string) error { *field = value; return nil }
 }
 
-// OneOf returns a setter that accepts one of the values in any case, and stores it as it is spelled here.
+// OneOf returns a setter that accepts any of `values`, ignoring case, and stores the spelling from `values`.
 func OneOf(field *string, values ...string) Setter {
 	return func(value string) error {
 		i := slices.IndexFunc(values, func(v string) bool { return strings.EqualFold(v, value) })
@@ -48,7 +48,7 @@ func Milliseconds(field *time.Duration) Setter {
 	}
 }
 
-// Number returns a setter that accepts a number between two bounds. The parameter `of` names the unit.
+// Number returns a setter that accepts a number between `least` and `most`. `of` names the unit.
 func Number[T int | int32](field *T, of string, least, most T) Setter {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 32)

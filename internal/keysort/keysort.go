@@ -11,18 +11,18 @@ import (
 // Place refers to one key in the result of Order.
 type Place struct {
 	word uint64
-	// Index is the number of the key.
+	// Index is the index of the key.
 	Index uint32
 }
 
 // Room is memory that successive calls of Order reuse. The zero Room is ready to use.
 type Room struct{ places []Place }
 
-// The constant few is the number of words up to which a comparison sort is used.
+// `few` is the largest number of words for which a comparison sort is used.
 const few = 64
 
-// Order returns the places of n keys, sorted by key. Equal keys are sorted by the function tie, if that is not nil, and then by
-// their index. The result is valid until the room is used again.
+// Order returns the places of n keys, sorted by key. Equal keys are sorted by `tie`, if that is not nil, and then by their index.
+// The result is valid until `room` is used again.
 func Order[K string | []byte](room *Room, n int, key func(i uint32) K, tie func(i, j uint32) int) []Place {
 	room.places = slices.Grow(room.places[:0], 2*n)
 	places := room.places[:2*n]
@@ -41,7 +41,7 @@ type sorter[K string | []byte] struct {
 	tie func(i, j uint32) int
 }
 
-// sort orders keys that are equal in their first bytes, up to the given depth. The buffer spare is as long as the list places.
+// `sort` orders keys whose first `depth` bytes are equal. `spare` is a scratch buffer of the same length as `places`.
 func (s sorter[K]) sort(places, spare []Place, depth int) {
 	var differ uint64 // bits that are not the same in all words
 	for longer := true; differ == 0; depth += 8 {

@@ -23,11 +23,11 @@ type Cluster struct {
 	Dir     string `json:"dir"`
 	// Addresses are the nodes' client addresses, all on the loopback interface.
 	Addresses []string `json:"addresses"`
-	// TLS is nil where the cluster has no TLS.
+	// TLS is nil if the cluster has no TLS.
 	*TLS
 }
 
-// TLS names the files with which clients speak to a local cluster.
+// TLS names the files that clients use to connect to a local cluster.
 type TLS struct {
 	CA         string `json:"tls_ca"`
 	Cert       string `json:"tls_cert"`
@@ -48,8 +48,8 @@ func Path() (string, error) {
 // ErrInvalid says that the file is not what `holdfast cluster start` writes.
 var ErrInvalid = errors.New("not valid")
 
-// Load reads a file. It returns fs.ErrNotExist if there is none, and ErrInvalid for a file that could lead a client to another
-// machine.
+// Load reads the cluster file at `path`. It returns fs.ErrNotExist if the file is missing, and ErrInvalid if the file could direct
+// a client to another machine.
 func Load(path string) (*Cluster, error) {
 	raw, err := os.ReadFile(path)
 	if err != nil {

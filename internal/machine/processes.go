@@ -62,10 +62,10 @@ func PeakMemory(pid int) int64 {
 }
 
 // In a /proc stat file, the user and system times are at these indexes after the command's name: first the process's own, then
-// those of children that it has waited for.
+// those of the children that the process has waited for.
 const ownTimes, childrenTimes = 11, 13
 
-// statTimes adds the two times at an index, which are in ticks of 10 ms.
+// statTimes adds the user and system times that start at `index`. The file counts them in ticks of 10 ms.
 func statTimes(raw []byte, index int) (time.Duration, error) {
 	fields := strings.Fields(string(raw[strings.LastIndexByte(string(raw), ')')+1:]))
 	var user, system int64
@@ -75,7 +75,7 @@ func statTimes(raw []byte, index int) (time.Duration, error) {
 	return time.Duration(user+system) * 10 * time.Millisecond, nil
 }
 
-// CompilerTime returns the processor time of the threads with which JVMs compile.
+// CompilerTime returns the processor time that the compiler threads of the given JVMs have used.
 func CompilerTime(pids ...int) (sum time.Duration) {
 	for _, pid := range pids {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid)) // the pattern is valid

@@ -14,17 +14,17 @@ import (
 
 var factor = flag.Int("mutants", 1, "try this many times the usual number of mutants of each seed")
 
-// The limits of a small node: for its heap, and for all of its memory.
+// The heap limit and the total memory limit of a small node.
 const heapLimit, memoryCap = 256 << 20, 512 << 20
 
-// tokens are bytes that decoders treat specially: extreme lengths, the syntax of text, and invalid UTF-8.
+// `tokens` are bytes that decoders treat specially: extreme lengths, the syntax of text, and invalid UTF-8.
 var tokens = []string{
 	"\x00", "\x01", "\x7f", "\x80", "\xff", "\xff\xff\xff\x7f", "\xff\xff\xff\x07", "\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01",
 	`"`, `\`, ",", ":", "\n", "\r", " ", "[", "]", "{", "}", "-", ".", "%", "=", "/", "null", `""`, "[]", "{}", "1e999", "99999999999999999999", `\ud800`,
 }
 
-// Fuzz runs the function check as the target of a fuzzer with these seeds, and with about the given number of mutants of them. It
-// fails if an input takes the process beyond the memory of a small node.
+// Fuzz runs `check` as a fuzz target on the given seeds, and on about `count` mutants of them. The test fails if an input makes the
+// process use more memory than a small node has.
 func Fuzz(f *testing.F, seeds [][]byte, count int, check func(t *testing.T, data []byte)) {
 	for _, seed := range seeds {
 		f.Add(seed)

@@ -1,7 +1,7 @@
 //go:build !race
 
-// Package race tells tests whether the race detector is in their build: it changes
-// what is on the heap, and makes everything slower.
+// Package race tells tests whether the race detector is in their build. The detector changes what is on the heap, and makes
+// everything slower.
 package race
 
 // Enabled is true if this build has the race detector.

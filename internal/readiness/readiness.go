@@ -1,5 +1,5 @@
-// Package readiness tells a deployment system whether a program is ready, either through a file that exists while it is, or over
-// HTTP. These match the exec and httpGet probes of Kubernetes.
+// Package readiness tells a deployment system whether a program is ready, either through a file that exists while the program is
+// ready, or over HTTP. These match the exec and httpGet probes of Kubernetes.
 package readiness
 
 import (
@@ -20,7 +20,7 @@ const (
 	AddressVariable = "HOLDFAST_READY_ADDRESS"
 )
 
-// The constant every is how often the file is updated.
+// `every` is the interval at which the file is updated.
 const every = 250 * time.Millisecond
 
 // Probe answers readiness checks until it is closed.
@@ -32,8 +32,8 @@ type Probe struct {
 	running sync.WaitGroup
 }
 
-// Open starts a probe that reports the result of the function ready: through a file if one is named, and over HTTP if an address
-// (host:port) is given. It removes a file that an earlier process has left.
+// Open starts a probe that reports the result of `ready`. The probe uses a file if `file` is set, and HTTP if `address` (host:port)
+// is set. Open removes a file that an earlier process has left.
 func Open(file, address string, ready func() bool) (*Probe, error) {
 	p := &Probe{ready: ready, file: file, closing: make(chan struct{})}
 	if file != "" {
@@ -63,7 +63,7 @@ func (p *Probe) checkFile() error {
 	return err
 }
 
-// ServeHTTP implements http.Handler: 200 or 503, whatever the path.
+// ServeHTTP implements http.Handler. It responds with 200 or 503, whatever the path.
 func (p *Probe) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	if p.ready() {
 		_, _ = w.Write([]byte("ready\n"))

@@ -23,7 +23,7 @@ func New[V any](close func(V)) Map[V] {
 }
 
 // Get returns the resource for a key, and opens it if it is not open yet. A concurrent caller for the same key waits for that open,
-// but callers for other keys do not. Unless there is an error, the caller must call the returned function release once.
+// but callers for other keys do not. Unless there is an error, the caller must call `release` once.
 func (s Map[V]) Get(key string, open func() (V, error)) (v V, release func(), err error) {
 	s.mu.Lock()
 	e := s.open[key]

@@ -21,8 +21,8 @@ type Binder struct {
 	// Set Alias before the first row, or leave it nil.
 	Alias func(name string) int
 
-	// If Alias is set, index also caches other names. It maps them to NoColumn, to Omitted, or to the constant respelled minus the
-	// index of their column.
+	// If Alias is set, `index` also caches other names. It maps each of them to NoColumn, to Omitted, or to `respelled` minus the
+	// column's index.
 	candidates []candidate
 }
 
@@ -34,7 +34,7 @@ const (
 
 const (
 	respelled = -3
-	// maxRemembered limits the number of other names in an index, and maxRememberedBytes limits the length of each.
+	// maxRemembered limits the number of other names that `index` caches, and maxRememberedBytes limits the length of each name.
 	maxRemembered, maxRememberedBytes = 1024, 128
 )
 
@@ -44,7 +44,7 @@ type candidate struct {
 	value  Value
 }
 
-// NewBinder returns a Binder that follows c.IgnoreUnknown and counts in c.Dropped.
+// NewBinder returns a Binder that honors c.IgnoreUnknown and counts dropped fields in c.Dropped.
 func (c *Converter) NewBinder(names []string) *Binder {
 	n := len(names)
 	b := &Binder{converter: c, names: names, index: make(map[string]int, n), follower: make([]int, n+1), values: make([]Value, n)}
@@ -58,8 +58,8 @@ func (c *Converter) NewBinder(names []string) *Binder {
 	return b
 }
 
-// Bind returns the value of each column, nil where the field is absent. The slice is valid until the next call.
-// Invalid JSON or a duplicate field is a *Rejection; a field without a column is a *Mismatch.
+// Bind returns the value of each column, nil where the field is absent. The slice is valid until the next call. Invalid JSON or a
+// duplicate field causes a *Rejection. A field without a column causes a *Mismatch.
 func (b *Binder) Bind(row []byte) ([]Value, error) {
 	if b.bindCompact(row) {
 		return b.values, nil
@@ -121,7 +121,7 @@ func byFold(names []string) func(string) int {
 	}
 }
 
-// alias computes the entry in index for a name that is not cached yet.
+// `alias` computes the `index` entry for a name that is not cached yet.
 func (b *Binder) alias(name []byte) int {
 	if b.Alias == nil {
 		return NoColumn

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// JSON has no bytes, so a row has them as base64. A client marks them by writing the first digit as an escape in lower case, as in
-// "\u0061Gk=". The value is the same for every reader of JSON, and no usual writer escapes these characters in this way.
+// JSON has no bytes, so a row stores them as base64. A client marks them by writing the first digit as an escape in lower case, as
+// in "\u0061Gk=". The value is the same for every reader of JSON, and no usual writer escapes these characters in this way.
 const (
 	markStart    = `"\u00`
 	markLength   = len(markStart) + 2
@@ -49,7 +49,7 @@ func AppendBytes(dst, b []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
 }
 
-// Chars returns a value for a column of text. It is Text, except that marked bytes follow c.BytesAsText.
+// Chars converts a value for a text column. It is like Text, except that marked bytes are converted as c.BytesAsText says.
 func (c *Converter) Chars(v Value, limit int) ([]byte, error) {
 	if limit <= 0 && v.IsText() && bytes.IndexByte(v, '\\') < 0 { // most text
 		return v[1 : len(v)-1], nil
@@ -68,8 +68,8 @@ func (c *Converter) Chars(v Value, limit int) ([]byte, error) {
 	return c.text, checkLength(c.text, limit)
 }
 
-// Bytes returns a value for a column of bytes. Marked bytes are base64, with or without padding, and other text follows c.TextAsBytes.
-// A positive limit bounds the bytes.
+// Bytes converts a value for a bytes column. Marked bytes are decoded from base64, with or without padding. Other text is converted
+// as c.TextAsBytes says. If `limit` is positive, it is the maximum number of bytes.
 func (c *Converter) Bytes(v Value, limit int) ([]byte, error) {
 	text, err := c.Text(v, 0)
 	switch {

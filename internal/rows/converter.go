@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Converter turns the values of rows into typed values. The zero value is ready for use by one goroutine.
-// Its methods for single types take a value that is not null, and fail with a *Rejection that lacks the column:
-// see InColumn. Returned slices are valid until the next call.
+// Converter turns the values of rows into typed values. The zero value is ready for use by one goroutine. The methods for single
+// types take a non-null value. They fail with a *Rejection that does not name the column; see InColumn. Returned slices are valid
+// until the next call.
 type Converter struct {
 	Zone          *time.Location // for conversions between local times and instants; nil rejects them
 	IgnoreUnknown bool           // drop fields without a column
@@ -69,7 +69,7 @@ func (c *Converter) AppendScalar(dst []byte, v Value, t *Type) ([]byte, error) {
 // Normalizer converts a value, which may be null, to a type and appends its canonical JSON.
 type Normalizer func(dst []byte, v Value) ([]byte, error)
 
-// Normalizer returns the Normalizer of a type. The fields of a Row get the order of its columns; absent ones stay absent.
+// Normalizer returns the Normalizer of a type. The fields of a Row are put in column order, and absent fields stay absent.
 func (c *Converter) Normalizer(t *Type) Normalizer {
 	var nested Normalizer
 	switch t.Kind {

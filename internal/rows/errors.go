@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// Rejection says why one row or message cannot be converted. Other rows are not affected. It never contains a value from the row.
+// Rejection says why one row or message cannot be converted. Other rows are not affected. A Rejection never contains a value from
+// the row.
 type Rejection struct {
 	Column string // a path with dots; empty for the row as a whole
 	Reason string
@@ -31,8 +32,8 @@ var (
 	ErrNotUTF8  = Reject("the text is not valid UTF-8")
 )
 
-// Mismatch says that the schema or the settings do not fit the data. A person must change one of them, so it never causes a row to
-// be skipped.
+// Mismatch says that the schema or the settings do not fit the data. A person must change one of them, so a Mismatch never causes a
+// row to be skipped.
 type Mismatch struct {
 	Column string // a path with dots, or empty
 	Reason string // with the remedy
@@ -50,7 +51,7 @@ func Mismatched(format string, args ...any) error {
 	return &Mismatch{Reason: fmt.Sprintf(format, args...)}
 }
 
-// InColumn puts a column in front of the path of a *Rejection or *Mismatch. It returns other errors, and nil, unchanged.
+// InColumn prepends `column` to the path of a *Rejection or *Mismatch. It returns other errors, and nil, unchanged.
 func InColumn(column string, err error) error {
 	path := func(inner string) string {
 		if inner == "" {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 )
 
-// Settings are the properties that every format and every connector of rows shares.
+// Settings holds the properties that all row formats and row connectors share.
 type Settings struct {
 	Zone          *time.Location `key:"time-zone" doc:"The zone in which times without an offset become instants, and the reverse. Without it, such rows are rejected."`
 	UnknownFields string         `key:"unknown-fields" default:"fail" choices:"fail,ignore" doc:"Whether a field without a column stops a sink, or is dropped and counted."`
@@ -28,7 +28,8 @@ func (s Settings) Converter() *Converter {
 type FileSettings struct {
 	Columns Columns `key:"columns" doc:"Names and types in Flink's SQL notation. A source reads only these columns, and converts them."`
 	Settings
-	// RowType has the fields of the program's type for rows. Without Columns, it decides how the names of a source's rows are spelled.
+	// RowType holds the fields of the program's row type. If Columns is not set, RowType decides how field names are spelled in a
+	// source's rows.
 	RowType Columns
 }
 
@@ -37,16 +38,17 @@ type File struct {
 	io.ReaderAt
 	Name string // for messages
 	Size int64
-	// Partition has the columns that the names of the file's directories give, the outermost first.
+	// Partition holds the columns that come from the names of the file's directories, outermost first.
 	Partition []PartitionValue
 	// EventTime names the column from which the source takes timestamps, if any. A row needs a value there.
 	EventTime string
-	// Memory is charged by the reader, and may be nil. What does not fit goes to files in TempDir.
+	// Memory, which may be nil, is the buffer to which the reader charges its memory. Data that does not fit goes to files in
+	// TempDir.
 	Memory  *budget.Buffer
 	TempDir string
 }
 
-// ReadFull fills b from the offset. The whole range must lie within Size. Its error is never io.EOF.
+// ReadFull fills b with the bytes that start at `offset`. The whole range must lie within Size. The error is never io.EOF.
 func (f File) ReadFull(b []byte, offset int64) error {
 	if len(b) == 0 {
 		return nil
@@ -61,7 +63,7 @@ func (f File) ReadFull(b []byte, offset int64) error {
 	return fmt.Errorf("reading %s: %w", f.Name, err)
 }
 
-// AppendPosition appends the position of a Reader: a version, then numbers that are not negative.
+// AppendPosition appends an encoded Reader position: a version, followed by the given non-negative numbers.
 func AppendPosition(dst []byte, numbers ...int64) []byte {
 	dst = append(dst, positionVersion)
 	for _, n := range numbers {
@@ -99,11 +101,12 @@ func (p Place) String() string { return p.File + " " + p.Unit + " " + strconv.Fo
 
 // FileFormat reads and writes files of one format. It is safe for concurrent use; its readers and writers are not.
 type FileFormat interface {
-	// NewReader reads a file from its start, or after a position of an earlier reader. It fails as Next does.
+	// NewReader returns a reader that starts at the beginning of the file, or at a position that an earlier reader returned. It
+	// returns the same kinds of errors as Next.
 	NewReader(f File, position []byte) (Reader, error)
-	// NewWriter starts a file. Fields named in the parameter omit, such as partition columns, are left out of it.
+	// NewWriter starts a file. The file omits the fields that `omit` names, such as partition columns.
 	NewWriter(w io.Writer, omit ...string) (Writer, error)
-	// Extension returns the ending for written files, such as ".csv.gz".
+	// Extension returns the name extension for written files, such as ".csv.gz".
 	Extension() string
 }
 
@@ -112,9 +115,10 @@ type Reader interface {
 	// Next returns the next row, which is valid until the next call, or io.EOF. After a *FailedRecord reading
 	// continues. Any other error is final: a *DamagedFile, a *Mismatch, or an error of the File, of its Memory or of its TempDir.
 	Next() ([]byte, error)
-	// Place returns the place of the last record.
+	// Place returns the location of the last record that was read.
 	Place() Place
-	// AppendPosition appends the position after the last record, failed or not: at most 64 bytes.
+	// AppendPosition appends the position after the last record, whether or not that record failed. A position takes at most 64
+	// bytes.
 	AppendPosition(dst []byte) []byte
 	// Consumed returns approximately how many bytes of File.Size lie before the position.
 	Consumed() int64
@@ -136,7 +140,7 @@ type Warner interface {
 
 // Writer writes the rows of one file.
 type Writer interface {
-	// Write adds a row. After a *Rejection or *Mismatch the file is as before the call; other errors are final.
+	// Write adds a row. After a *Rejection or *Mismatch the file is unchanged. Other errors are final.
 	Write(row []byte) error
 	// Size returns about how many bytes the file would have if it were closed now.
 	Size() int64

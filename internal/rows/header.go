@@ -27,8 +27,8 @@ func (cs Columns) Find(name string) int {
 	return slices.IndexFunc(cs, func(c Column) bool { return Fold(c.Name) == folded })
 }
 
-// Respell returns the names that a file has, each spelled like the column that it stands for. A name keeps its spelling if the file has
-// that column's exact name too. The error is a *Mismatch.
+// Respell returns a file's column names, each respelled to match the column that it stands for. A name keeps its spelling if the
+// file also contains that column's exact name. Any error is a *Mismatch.
 func (cs Columns) Respell(names []string) ([]string, error) {
 	respelled := slices.Clone(names)
 	for i, name := range names {
@@ -48,7 +48,8 @@ func errBothNamed(first, second int, name string) error {
 	return Mismatched("columns %d and %d of the file are both named %q; rename one", first+1, second+1, name)
 }
 
-// Spellings returns the columns whose names a source's rows have: the declared ones, or else those of the program's type, or nil.
+// Spellings returns the columns that determine the field names in a source's rows. These are the declared columns, or else the
+// fields of the program's type, or else nil.
 func (s FileSettings) Spellings() Columns {
 	if s.Columns != nil {
 		return s.Columns
@@ -56,8 +57,8 @@ func (s FileSettings) Spellings() Columns {
 	return s.RowType
 }
 
-// SetRowType sets RowType. Every format with columns has this method. The fields replace columns that a client has derived from them,
-// because those must be in the notation that older nodes know, which lacks OptionalZone.
+// SetRowType sets RowType. Every format with columns has this method. `fields` replaces any columns that a client has derived from
+// the same fields. Derived columns must use the notation that older nodes know, which lacks OptionalZone.
 func (s *FileSettings) SetRowType(fields Columns) {
 	s.RowType = fields
 	if s.Columns != nil && s.Columns.String() == fields.String() {
@@ -70,8 +71,8 @@ func (s FileSettings) SourceConverter() *Converter {
 	return &Converter{Zone: s.Zone, IgnoreUnknown: true, FoldNames: true}
 }
 
-// Match returns the index of each declared column among the names that a file has, or -1 if it is absent.
-// An exact name wins over a folded one. The error is a *Mismatch.
+// Match returns, for each declared column, its index among the file's column names, or -1 if the column is absent. An exact name
+// wins over a folded one. Any error is a *Mismatch.
 func (s FileSettings) Match(names []string) ([]int, error) {
 	declared, indexes := s.Columns.Names(), make([]int, len(s.Columns))
 	exact, folded := map[string][]int{}, map[string][]int{}
@@ -126,7 +127,7 @@ func errNoColumn(column string, names, spare []string) error {
 	return Mismatched("the file has no column %q among its %d columns", column, len(names))
 }
 
-// similar returns a name that looks like a misspelling of the column, or like the column with a unit after it.
+// `similar` returns a name that looks like a misspelling of the column, or like the column with a unit after it.
 func similar(column string, names []string) string {
 	if len(column) < 5 {
 		return "" // all short names are near each other
@@ -137,7 +138,7 @@ func similar(column string, names []string) string {
 	return spelling.Nearest(column, names)
 }
 
-// Without returns the columns that are not named in the parameter omit.
+// Without returns the columns that are not named in `omit`.
 func (cs Columns) Without(omit []string) Columns {
 	return slices.DeleteFunc(slices.Clone(cs), func(c Column) bool { return slices.Contains(omit, c.Name) })
 }

@@ -18,7 +18,7 @@ type Temporal struct {
 	Unit time.Duration // unused for a Date, which counts days
 }
 
-// Temporals has the logical types of Avro, Kafka Connect and Debezium by their names.
+// Temporals maps the names of the Avro, Kafka Connect and Debezium logical types for times to their meanings.
 var Temporals = map[string]Temporal{
 	"date":                   {Kind: Date},
 	"time-millis":            {Time, time.Millisecond},
@@ -72,7 +72,7 @@ func (t Temporal) Append(dst []byte, n int64) ([]byte, error) {
 	return AppendTicks(dst, n, t.Unit, t.Kind)
 }
 
-// AppendDuration appends a count of units of at most a second as the JSON string of a duration in ISO 8601: "-PT1H30M0.5S".
+// AppendDuration appends `ticks` as a JSON string with an ISO 8601 duration, such as "-PT1H30M0.5S". `unit` is at most a second.
 func AppendDuration(dst []byte, ticks int64, unit time.Duration) []byte {
 	dst = append(dst, '"')
 	size, perSecond := uint64(ticks), uint64(time.Second/unit)

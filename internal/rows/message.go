@@ -1,7 +1,7 @@
 package rows
 
-// Transcoder appends the row of a message's payload, or the payload of a row. It fails with a *Rejection or
-// *Mismatch, and is not safe for concurrent use.
+// Transcoder converts a message payload to a row, or a row to a payload, and appends the result to dst. It fails with a *Rejection
+// or *Mismatch, and is not safe for concurrent use.
 type Transcoder func(dst, src []byte) ([]byte, error)
 
 // SchemaText is the text of a schema, with all schemas that it refers to.

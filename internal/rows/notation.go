@@ -17,9 +17,9 @@ var synonyms = map[string]Kind{
 	"TEXT": String, "VARBINARY": Bytes, "BINARY": Bytes, "TIMESTAMPTZ": Instant,
 }
 
-// ParseColumns parses columns in the notation of Flink SQL: "id BIGINT NOT NULL, `the tags` ARRAY<STRING>".
-// Unlike in Flink, an omitted parameter cuts nothing: DECIMAL has any digits, VARCHAR any length, and TIME six
-// digits after the second.
+// ParseColumns parses columns in the notation of Flink SQL: "id BIGINT NOT NULL, `the tags` ARRAY<STRING>". Unlike in Flink, an
+// omitted parameter truncates nothing: DECIMAL allows any number of digits, VARCHAR allows any length, and TIME has six fractional
+// digits.
 func ParseColumns(text string) (Columns, error) {
 	p := notation{rest: strings.TrimSpace(text)}
 	if p.rest == "" {
@@ -38,7 +38,7 @@ func ParseColumns(text string) (Columns, error) {
 	return columns, nil
 }
 
-// notation is a parser. Its first error empties the remaining input, which ends every loop.
+// `notation` is a parser for column declarations. Its first error empties the remaining input, which ends every loop.
 type notation struct {
 	rest string
 	err  error
@@ -57,14 +57,14 @@ func inWord(r rune) bool {
 	return r == '_' || r == '$' || unicode.In(r, unicode.L, unicode.N, unicode.M)
 }
 
-// word returns the next word without consuming it.
+// `word` returns the next word without consuming it.
 func (p *notation) word() string {
 	return p.rest[:len(p.rest)-len(strings.TrimLeftFunc(p.rest, inWord))]
 }
 
 func (p *notation) skip(n int) { p.rest = strings.TrimSpace(p.rest[n:]) }
 
-// take consumes the words or signs if all of them come next.
+// `take` consumes the given tokens if all of them come next.
 func (p *notation) take(tokens ...string) bool {
 	start := p.rest
 	for _, token := range tokens {

@@ -30,7 +30,7 @@ func (c *Converter) Bool(v Value) (bool, error) {
 	return false, v.Unexpected("true or false")
 }
 
-// Int converts a whole number that fits a signed integer of the given bits. It takes 3, "3", 3.0 and 3e0.
+// Int converts a whole number that fits a signed integer of the given bit width. It accepts 3, "3", 3.0 and 3e0.
 func (c *Converter) Int(v Value, bits int) (int64, error) {
 	n, ok := smallInt(v)
 	if !ok {
@@ -47,7 +47,7 @@ func (c *Converter) Int(v Value, bits int) (int64, error) {
 	return n, nil
 }
 
-// Uint converts a whole number that fits an unsigned integer of the given bits.
+// Uint converts a whole number that fits an unsigned integer of the given bit width.
 func (c *Converter) Uint(v Value, bits int) (uint64, error) {
 	text, err := c.whole(v)
 	if err != nil {
@@ -75,7 +75,7 @@ func smallInt(b []byte) (n int64, ok bool) {
 	return sign * n, len(b) > 0 && len(b) <= 18
 }
 
-// whole returns the sign and digits of a number without a fraction.
+// `whole` returns the sign and digits of a number without a fraction.
 func (c *Converter) whole(v Value) ([]byte, error) {
 	n, ok := c.number(c.bare(v))
 	if !ok {
@@ -101,8 +101,8 @@ func (c *Converter) Float(v Value, bits int) (float64, error) {
 	return f, nil
 }
 
-// Decimal converts a number without passing through a float, and rounds it half away from zero to the scale.
-// With a precision of 0 the number keeps its own scale, which is then not negative.
+// Decimal converts a number without passing through a float, and rounds it half away from zero to `scale`. If `precision` is 0, the
+// number keeps its own scale, which is then not negative.
 func (c *Converter) Decimal(v Value, precision, scale int) (Number, error) {
 	n, ok := c.number(c.bare(v))
 	if !ok {
@@ -238,7 +238,7 @@ func AppendDecimal(dst []byte, unscaled int64, scale int) []byte {
 	return appendDigits(dst, strconv.AppendInt(make([]byte, 0, 20), unscaled, 10), scale)
 }
 
-// appendScaled appends n with a point before its last 1 to 18 digits.
+// appendScaled appends n with a decimal point before its last `scale` digits. `scale` is between 1 and 18.
 func appendScaled(dst []byte, n int64, scale int) []byte {
 	var text [20]byte
 	rest, i, point := uint64(n), len(text), len(text)-scale-1

@@ -66,7 +66,7 @@ func (s FileSettings) appendPartitionValue(dst []byte, text string, t *Type) ([]
 	return out, err
 }
 
-// Without returns the constants that have none of the names. A column of the file itself wins over a directory.
+// Without returns the constants whose names are not in `names`. A column in the file itself takes precedence over a directory.
 func (cs Constants) Without(names []string) Constants {
 	return slices.DeleteFunc(slices.Clone(cs), func(c Constant) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return Fold(name) == Fold(c.Name) })
@@ -81,7 +81,7 @@ func (cs Constants) Names() (names []string) {
 	return names
 }
 
-// AddTo adds the constants to the end of an object, whose memory it reuses. The error is a *Rejection.
+// AddTo appends the constants to a JSON object, and reuses the object's memory. Any error is a *Rejection.
 func (cs Constants) AddTo(object []byte) ([]byte, error) {
 	if len(cs) == 0 {
 		return object, nil

@@ -89,8 +89,8 @@ func (s *Scanner) Next() bool {
 	return s.separator() && (s.closing == ']' || s.name()) && s.value()
 }
 
-// NextLabelled is like Next, for an object whose next field is likely to begin with the given Label. If it does, the result
-// labelled is true, and Name and Key are not set.
+// NextLabelled is like Next, for an object whose next field is likely to begin with the given Label. If it does, `labelled` is
+// true, and Name and Key are not set.
 func (s *Scanner) NextLabelled(label []byte) (ok, labelled bool) {
 	if !s.separator() {
 		return false, false
@@ -154,7 +154,7 @@ func (s *Scanner) value() bool {
 	return true
 }
 
-// Field returns the first field of a row with the name, or nil. It does not read the fields after it.
+// Field returns the value of the row's first field with the given name, or nil. It does not read the later fields.
 func Field(row []byte, name string) (Value, error) {
 	s := Fields(row)
 	for s.Next() {

@@ -25,7 +25,7 @@ func syntaxError(code int) error {
 	return errSyntax
 }
 
-// The function at returns b[i], or 0 after the end.
+// `at` returns b[i], or 0 if i is past the end.
 func at(b []byte, i int) byte {
 	if uint(i) < uint(len(b)) {
 		return b[i]
@@ -117,7 +117,7 @@ func skipWord(b []byte, i int, word string) int {
 	return i + len(word)
 }
 
-// skipValue skips a value that lies inside depth objects or arrays.
+// skipValue skips a value that is nested in `depth` objects or arrays.
 func skipValue(b []byte, i, depth int) int {
 	switch at(b, i) {
 	case '"':

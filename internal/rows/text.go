@@ -13,7 +13,7 @@ var (
 	escaped   = [256]byte{'"': '"', '\\': '\\', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't'}
 )
 
-// codeUnit returns the number of the \uXXXX at the start of b, or -1.
+// codeUnit returns the value of the \uXXXX escape at the start of b, or -1.
 func codeUnit(b []byte) rune {
 	var unit [2]byte
 	if len(b) < 6 || b[0] != '\\' || b[1] != 'u' {
@@ -84,7 +84,7 @@ func Quote(name string) Value {
 // Label returns `"name":`, which starts a field.
 func Label(name string) []byte { return append(Quote(name), ':') }
 
-// Close ends an object or array whose members were each appended with a comma after them.
+// Close ends an object or array in which each member was appended with a trailing comma.
 func Close(dst []byte, closing byte) []byte {
 	if last := len(dst) - 1; dst[last] == ',' {
 		dst = dst[:last]
@@ -92,7 +92,7 @@ func Close(dst []byte, closing byte) []byte {
 	return append(dst, closing)
 }
 
-// AsLabel turns the JSON value at dst[start:], the key of a map, into the name of a field with its colon.
+// AsLabel turns the JSON value at dst[start:], which is a map key, into a field name followed by a colon.
 func AsLabel(dst []byte, start int) []byte {
 	if dst[start] == '"' {
 		return append(dst, ':')
@@ -109,7 +109,8 @@ func AppendUUID(dst []byte, id [16]byte) []byte {
 	return append(dst, '"')
 }
 
-// Text returns the text of a string, or the JSON of any other value. A positive limit bounds its characters.
+// Text returns the text of a string, or the JSON of any other value. If `limit` is positive, it is the maximum number of
+// characters.
 func (c *Converter) Text(v Value, limit int) (text []byte, err error) {
 	text = v
 	if v.IsText() {
@@ -134,7 +135,7 @@ func checkLength(text []byte, limit int) error {
 	return nil
 }
 
-// bare returns the text of a value that is to be parsed further, or nil.
+// `bare` returns the text of a value that is to be parsed further, or nil.
 func (c *Converter) bare(v Value) []byte {
 	text, err := c.Chars(v, 0)
 	if err != nil {

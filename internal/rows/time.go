@@ -8,7 +8,7 @@ import (
 
 const secondsPerDay = 24 * 60 * 60
 
-// steps has the smallest step of a time with 0 to 9 digits after the second.
+// `steps` holds the resolution of a time with 0 to 9 fractional digits.
 var steps = [...]time.Duration{1e9, 1e8, 1e7, 1e6, 1e5, 1e4, 1e3, 100, 10, 1}
 
 // Instant converts ISO 8601 with an offset, or without one if c.Zone is set. The result is in UTC.
@@ -61,7 +61,8 @@ func inZone(local time.Time, zone *time.Location) (time.Time, error) {
 	return second, nil
 }
 
-// Timestamp converts ISO 8601 without an offset, or with one if c.Zone is set. The result shows the local time in UTC.
+// Timestamp converts ISO 8601 without an offset, or with one if c.Zone is set. The result holds the local wall-clock time, with its
+// zone set to UTC.
 func (c *Converter) Timestamp(v Value) (time.Time, error) {
 	return c.local(v, "a timestamp such as 2026-03-29T01:30:00")
 }
@@ -98,8 +99,8 @@ func (c *Converter) Time(v Value) (time.Duration, error) {
 	return d, nil
 }
 
-// Ticks converts a value of the kind Time, Timestamp or Instant to a count of units since midnight or 1970.
-// The unit is at most a second. Digits finer than the type's precision or the unit are cut.
+// Ticks converts a value of the kind Time, Timestamp or Instant to a count of units since midnight or 1970. The unit is at most a
+// second. Digits finer than the type's precision or the unit are truncated.
 func (c *Converter) Ticks(v Value, t *Type, unit time.Duration) (int64, error) {
 	when, err := c.moment(v, t)
 	if err != nil {
@@ -112,7 +113,7 @@ func (c *Converter) Ticks(v Value, t *Type, unit time.Duration) (int64, error) {
 	return ticks, nil
 }
 
-// FromTicks returns the time that lies a count of units after the start of 1970, in UTC.
+// FromTicks returns the UTC time that lies `ticks` units after the start of 1970.
 func FromTicks(ticks int64, unit time.Duration) time.Time {
 	switch unit {
 	case time.Millisecond:
@@ -124,7 +125,7 @@ func FromTicks(ticks int64, unit time.Duration) time.Time {
 	return time.Unix(ticks/perSecond, ticks%perSecond*int64(unit)).UTC()
 }
 
-// moment converts any kind of time and cuts it to its precision. A time of day lies on the first day of 1970.
+// `moment` converts any kind of time, and truncates it to the type's precision. A time of day is placed on the first day of 1970.
 func (c *Converter) moment(v Value, t *Type) (when time.Time, err error) {
 	switch t.Kind {
 	case Instant:
@@ -142,7 +143,7 @@ func (c *Converter) moment(v Value, t *Type) (when time.Time, err error) {
 	return when, err
 }
 
-// pair returns the number of the two digits at b[i], or a number too large for any part of a time.
+// `pair` returns the value of the two digits at b[i], or else a number too large for any part of a time.
 func pair(b []byte, i int) int {
 	if i+1 < len(b) && isDigit(b[i]) && isDigit(b[i+1]) {
 		return int(b[i]-'0')*10 + int(b[i+1]-'0')

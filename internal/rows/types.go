@@ -73,7 +73,7 @@ type Type struct {
 	Key       *Type   // of a Map
 	Elem      *Type   // elements of an Array, values of a Map
 	Fields    Columns // of a Row
-	// OptionalZone lets an Instant without an offset stay a local time, unless a zone is set. Python's datetime holds both.
+	// OptionalZone lets an Instant without an offset stay a local time, unless a zone is set. Python's datetime can hold either.
 	OptionalZone bool
 }
 

@@ -97,7 +97,7 @@ func list(text string) []string {
 	return items
 }
 
-// zone parses a zone's name or a fixed offset. It refuses the machine's own zone, which differs between nodes.
+// `zone` parses a zone's name or a fixed offset. It refuses the machine's own zone, which differs between nodes.
 func zone(name string) (*time.Location, error) {
 	if name == "" {
 		return nil, nil

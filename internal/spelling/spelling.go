@@ -3,11 +3,11 @@ package spelling
 
 import "strings"
 
-// longest limits the length of text that is compared, because a line of garbage is not a misspelling.
+// `longest` limits the length of text that is compared, because a line of garbage is not a misspelling.
 const longest = 100
 
-// Nearest returns the candidate with the fewest changed letters if they are few, else the only candidate that ends
-// in a dot and the written text, else "". Case is ignored.
+// Nearest returns the candidate with the smallest edit distance from `written`, if that distance is small. Otherwise it returns the
+// only candidate that ends in a dot followed by `written`, or else "". Case is ignored.
 func Nearest(written string, candidates []string) string {
 	if len(written) > longest {
 		return ""
@@ -25,7 +25,7 @@ func Nearest(written string, candidates []string) string {
 	return best
 }
 
-// EndingIn returns the only candidate that has the ending when it is written in lower case, or "".
+// EndingIn returns the only candidate whose lower-case form ends in `ending`, or "".
 func EndingIn(ending string, candidates []string) (found string) {
 	for _, c := range candidates {
 		if strings.HasSuffix(strings.ToLower(c), ending) {
@@ -46,8 +46,8 @@ func Suggest(written string, candidates []string) string {
 	return ""
 }
 
-// distance counts the letters to insert, delete, replace or swap with their
-// neighbor to get from a to b (optimal string alignment).
+// `distance` counts the letters to insert, delete, replace or swap with their neighbor to get from a to b (optimal string
+// alignment).
 func distance(a, b string) int {
 	before, last := make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {

@@ -1,4 +1,4 @@
-// Package stamp has the mark by which a provisional result of a window or a join can be withdrawn (docs/protocol.md, 16.6).
+// Package stamp defines the mark by which a provisional result of a window or a join can be withdrawn (docs/protocol.md, 16.6).
 package stamp
 
 import (
@@ -28,11 +28,12 @@ func OriginOf(uid string, key []byte, place Place) Origin {
 // Stamp marks a provisional result, and the values that stateless functions derive from it.
 type Stamp struct {
 	Origin Origin
-	// Version rises with each result of the origin.
+	// Version increases with each result of the origin.
 	Version uint64
-	// Requested is set for an early result and for one within the allowed lateness. Sinks that append take these at once.
+	// Requested is set for an early result and for one within the allowed lateness. Append-only sinks accept such results
+	// immediately.
 	Requested bool
-	// Withdrawal is set if the record has no value, and takes back all results of the origin up to Version.
+	// Withdrawal is set if the record carries no value and instead withdraws all of the origin's results up to Version.
 	Withdrawal bool
 }
 
@@ -80,18 +81,18 @@ const Header = "__holdfast.stamp"
 // Row is the stamp of a record for an upsert sink.
 type Row struct {
 	Stamp
-	// Time is the timestamp of the result. It is final once the data time of the sink's subtasks has reached FinalAt.
+	// Time is the timestamp of the result. The result is final once the data time of the sink's subtasks has reached FinalAt.
 	Time, FinalAt int64
 }
 
-// Append appends the value of the header.
+// Append appends the row's encoding, which is the value of [Header].
 func (r *Row) Append(dst []byte) []byte {
 	dst = r.Stamp.Append(dst)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Time))
 	return binary.BigEndian.AppendUint64(dst, uint64(r.FinalAt))
 }
 
-// ParseRow decodes the value of the header.
+// ParseRow decodes the value of [Header].
 func ParseRow(b []byte) (Row, error) {
 	s, err := Parse(b)
 	if err != nil || len(b) < size+16 {

@@ -12,13 +12,13 @@ var ErrMalformed = errors.New("malformed")
 
 const (
 	lengthBytes = 4
-	// TimeBytes is what a TTL adds to each value, element and entry.
+	// TimeBytes is the number of bytes that a TTL adds to each value, element and entry.
 	TimeBytes = 8
 )
 
 // Element is one element of a list. It points into the list's bytes.
 type Element struct {
-	// TimeMs is 0 in a list without times.
+	// TimeMs is 0 in a list without timestamps.
 	TimeMs int64
 	Value  []byte
 	// Raw is the element's complete encoding.
@@ -40,15 +40,15 @@ func NextElement(list []byte, timed bool) (e Element, rest []byte, err error) {
 	return e, b, nil
 }
 
-// AppendElement adds an element to a list without times.
+// AppendElement adds an element to a list without timestamps.
 func AppendElement(dst, value []byte) []byte { return appendChunk(dst, value) }
 
-// AppendTimedElement adds an element to a list with times.
+// AppendTimedElement adds an element to a list with timestamps.
 func AppendTimedElement(dst []byte, timeMs int64, value []byte) []byte {
 	return appendChunk(AppendTime(dst, timeMs), value)
 }
 
-// CheckList validates a list and counts its elements. If size is above 0, each element must have that many bytes.
+// CheckList validates a list and counts its elements. If `size` is above 0, each element must have that many bytes.
 func CheckList(list []byte, timed bool, size int) (n int, err error) {
 	for ; len(list) > 0; n++ {
 		var e Element
@@ -73,7 +73,7 @@ func Time(b []byte) (timeMs int64, rest []byte, err error) {
 	return int64(binary.LittleEndian.Uint64(b)), b[TimeBytes:], nil
 }
 
-// AppendTime adds a time.
+// AppendTime appends a timestamp to dst.
 func AppendTime(dst []byte, timeMs int64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(timeMs))
 }
@@ -84,7 +84,7 @@ func Expired(timeMs, ttlMs, nowMs int64) bool {
 	return ttlMs > 0 && timeMs <= math.MaxInt64-ttlMs && timeMs+ttlMs <= nowMs
 }
 
-// chunk reads a length, and then that many bytes, from the front of b.
+// `chunk` reads a length, and then that many bytes, from the front of b.
 func chunk(b []byte) (value, rest []byte, err error) {
 	if len(b) < lengthBytes {
 		return nil, nil, fmt.Errorf("%w: expected a length, but only %d bytes are left", ErrMalformed, len(b))

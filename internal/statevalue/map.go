@@ -7,7 +7,7 @@ import (
 
 // Entry is one entry of a map. It points into the map's bytes.
 type Entry struct {
-	// TimeMs is 0 in a map without times.
+	// TimeMs is 0 in a map without timestamps.
 	TimeMs     int64
 	Key, Value []byte
 	// Raw is the entry's complete encoding.
@@ -37,12 +37,12 @@ func AppendEntry(dst, key, value []byte) []byte {
 	return appendChunk(appendChunk(dst, key), value)
 }
 
-// AppendTimedEntry adds an entry to a map with times.
+// AppendTimedEntry adds an entry to a map with timestamps.
 func AppendTimedEntry(dst []byte, timeMs int64, key, value []byte) []byte {
 	return AppendEntry(AppendTime(dst, timeMs), key, value)
 }
 
-// CheckMap validates a map and counts its entries. If size is above 0, each value must have that many bytes.
+// CheckMap validates a map and counts its entries. If `size` is above 0, each value must have that many bytes.
 func CheckMap(m []byte, timed bool, size int) (n int, err error) {
 	var last []byte
 	for ; len(m) > 0; n++ {
@@ -83,7 +83,7 @@ func CheckKeys(keys []byte) (n int, err error) {
 	return n, nil
 }
 
-// entryReader walks through a map, one entry ahead.
+// entryReader iterates over a map, and always reads one entry ahead.
 type entryReader struct {
 	rest  []byte
 	timed bool

@@ -12,8 +12,8 @@ const NumberBytes = 8
 // must not differ.
 const canonicalNaN uint64 = 0x7ff8000000000000
 
-// combine returns old (op) operand as the bits of a value of type t. It is
-// called with OpAdd, OpMin or OpMax and a numeric type only.
+// `combine` applies op to `old` and `operand`, and returns the result as the bits of a value of type t. It is called with OpAdd,
+// OpMin or OpMax and a numeric type only.
 func combine(t Type, op Op, old, operand uint64) uint64 {
 	if t == Float64 {
 		return combineFloat(op, math.Float64frombits(old), math.Float64frombits(operand))
@@ -45,8 +45,8 @@ func combineFloat(op Op, old, operand float64) uint64 {
 	return math.Float64bits(r)
 }
 
-// CombineNumber replaces the 8 bytes of value by value (op) operand: OpAdd, OpMin or
-// OpMax of a numeric type.
+// CombineNumber applies op to `value` and `operand`, and stores the result in the 8 bytes of `value`. op must be OpAdd, OpMin or
+// OpMax, and t must be numeric.
 func CombineNumber(t Type, op Op, value, operand []byte) {
 	old := binary.LittleEndian.Uint64(value)
 	binary.LittleEndian.PutUint64(value, combine(t, op, old, binary.LittleEndian.Uint64(operand)))

@@ -32,7 +32,7 @@ func (t Type) Numeric() bool { return t == Int64 || t == Float64 }
 // Fits reports whether bytes can be a value of the type.
 func (t Type) Fits(value []byte) bool { return !t.Numeric() || len(value) == NumberBytes }
 
-// size returns the length of every value of the type, 0 where it varies.
+// `size` returns the length of every value of the type, or 0 if the length varies.
 func (t Type) size() int {
 	if t.Numeric() {
 		return NumberBytes
@@ -53,7 +53,7 @@ const (
 	OpAppend    Op = 6
 	OpMapPut    Op = 7
 	OpMapDelete Op = 8
-	// OpStored sets a list or map with its times, as it was stored. Clients never send it.
+	// OpStored sets a list or map with its timestamps, as it was stored. Clients never send it.
 	OpStored Op = 64
 )
 
@@ -67,12 +67,12 @@ var ErrType = errors.New("wrong kind or type")
 type State struct {
 	Kind Kind
 	Type Type
-	// TTLMs is 0 where the state has no TTL.
+	// TTLMs is 0 if the state has no TTL.
 	TTLMs int64
 }
 
-// CheckOperand validates an operand by itself, and returns how many bytes it can add to a stored value, including timestamps. An operand that
-// passes can be combined with any value of the state. Errors: ErrMalformed, ErrType, ErrSize.
+// CheckOperand validates an operand by itself, and returns the most bytes that the operand can add to a stored value, including
+// timestamps. An operand that passes can be combined with any value of the state. Errors: ErrMalformed, ErrType, ErrSize.
 func (s State) CheckOperand(op Op, operand []byte) (size int, err error) {
 	size = len(operand)
 	switch {
@@ -155,10 +155,10 @@ func (s State) CheckStored(stored []byte) error {
 	return nil
 }
 
-// Combine applies an op to the old stored value, appends the result to dst, and returns the longer slice. The flag found says
-// whether the key had a value, and the result kept is false if it has none afterwards. nowMs is the time of the op: expired data
-// counts as absent, and new data gets this timestamp. dst must not share memory with the old value or the operand, and the operand
-// must have passed CheckOperand. ErrMalformed means that the old value is not of the state's kind.
+// Combine applies an op to the old stored value, appends the result to dst, and returns the longer slice. `found` says whether the
+// key had a value. `kept` is false if the key has no value afterwards. nowMs is the time of the op: expired data counts as absent,
+// and new data gets this timestamp. dst must not share memory with the old value or the operand, and the operand must have passed
+// CheckOperand. ErrMalformed means that the old value is not of the state's kind.
 func (s State) Combine(dst []byte, op Op, old []byte, found bool, operand []byte, nowMs int64) (value []byte, kept bool, err error) {
 	if op == OpDelete {
 		return dst, false, nil
@@ -220,7 +220,7 @@ func (s State) combineValue(dst []byte, op Op, old []byte, found bool, operand [
 }
 
 // Live returns the part of a stored value that has not expired at nowMs: the stored value itself if nothing has expired, or else
-// the remainder appended to dst. The result found is false if nothing remains. Malformed data never expires.
+// the remainder appended to dst. `found` is false if nothing remains. Malformed data never expires.
 func (s State) Live(dst, stored []byte, nowMs int64) (value []byte, found bool) {
 	if s.TTLMs == 0 || !s.AnyExpired(stored, nowMs) {
 		return stored, true

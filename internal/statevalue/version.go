@@ -8,7 +8,7 @@ import (
 // VersionBytes is the size of the type version that precedes each value of a state with migrations.
 const VersionBytes = 4
 
-// AppendVersion adds the version of the type, which comes before the value and after its time.
+// AppendVersion adds the version of the type, which comes before the value and after the value's timestamp.
 func AppendVersion(dst []byte, version uint32) []byte {
 	return binary.LittleEndian.AppendUint32(dst, version)
 }

@@ -3,8 +3,8 @@
 // A node that is killed and restarted needs its old port, which port 0 would not give it. No other test may take the port in
 // between, or the node's peers would find a node of another cluster there. So a port belongs to a test process from when it is
 // handed out until the process ends, whether or not anything listens on it. The process reserves it by holding the UDP port with
-// the same number. The kernel releases that however the process ends, it has the same scope as the TCP port, and nothing else here
-// uses UDP.
+// the same number. The kernel releases the UDP port no matter how the process ends. That port has the same scope as the TCP port,
+// and nothing else here uses UDP.
 package testport
 
 import (
@@ -22,7 +22,7 @@ const from, until = 20000, 32000
 
 var (
 	mu sync.Mutex
-	// held are the ports given out, until this process ends.
+	// `held` contains the ports that have been handed out. They stay reserved until this process ends.
 	held = map[int]net.PacketConn{}
 )
 
@@ -46,7 +46,7 @@ func Free(t testing.TB, n int) []string {
 	return out
 }
 
-// take reserves a port if nobody listens on it.
+// `take` reserves a port if nobody listens on it.
 func take(address string) (net.PacketConn, error) {
 	hold, err := net.ListenPacket("udp4", address)
 	if err != nil {

@@ -36,14 +36,13 @@ func (s *Source) server(protocols []string) *tls.Config {
 	return c
 }
 
-// Client returns the configuration of one dialed connection, from the files as they
-// are now.
+// Client returns the configuration for one outgoing connection, based on the current content of the files.
 func (s *Source) Client(serverName string, protocols ...string) *tls.Config {
 	m := s.Current()
 	c := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, ServerName: serverName, RootCAs: m.Roots}
 	if m.Cert != nil {
-		// Present the certificate even if the peer lists other CAs. Its refusal is then more informative than a missing
-		// certificate.
+		// Present the certificate even if the peer lists other CAs. The peer's refusal is then more informative than an error about
+		// a missing certificate.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return m.Cert, nil }
 	}
 	return c

@@ -38,7 +38,8 @@ func ExplainAccept(err error) error {
 	return explain(err)
 }
 
-// ExplainDial explains why a handshake failed on the dialing end, even if that shows only at the first read after it.
+// ExplainDial explains why a handshake failed on the dialing end, even if the failure shows only at the first read after the
+// handshake.
 func ExplainDial(err error) error {
 	var header tls.RecordHeaderError
 	switch {
@@ -76,8 +77,8 @@ func explained(err error, format string, args ...any) error {
 	return &HandshakeError{text: fmt.Sprintf(format, args...), err: err}
 }
 
-// IsAlert reports whether the peer ended the connection with an alert. In TLS 1.3, that is how it rejects a certificate after the
-// client's handshake has completed.
+// IsAlert reports whether the peer ended the connection with an alert. In TLS 1.3, that is how a peer rejects a certificate after
+// the client's handshake has completed.
 func IsAlert(err error) bool { return alert(err) != "" }
 
 func alert(err error) string {
@@ -102,7 +103,7 @@ func names(c *x509.Certificate) string {
 func day(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // Linger makes sure that an alert reaches the other end. Closing with unread data would send a reset, which may overtake the alert,
-// so Linger waits at most until the given limit for the other end to close.
+// so Linger waits for the other end to close, at most until `limit`.
 func Linger(conn net.Conn, limit time.Time) {
 	half, ok := conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || conn.SetReadDeadline(limit) != nil {

@@ -51,7 +51,7 @@ func (f Files) pair(cert, key []byte) (*tls.Certificate, error) {
 	return nil, f.Key.errorf("has no private key that can be used: %w", err)
 }
 
-// certificates parses the certificates in a PEM file, which must have at least one.
+// `certificates` parses the certificates in a PEM file, which must contain at least one.
 func (f File) certificates(raw []byte) ([]*x509.Certificate, error) {
 	var out []*x509.Certificate
 	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {
@@ -107,10 +107,10 @@ func (f File) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %s: %w", f.Setting, f.Name, fmt.Errorf(format, args...))
 }
 
-// Errorf returns an error about the file, which it names with its setting.
+// Errorf returns an error about the file. The message names the file and its setting.
 func (f File) Errorf(format string, args ...any) error { return f.errorf(format, args...) }
 
-// VerifiedBy checks that peers with the same CAs accept the certificate for each of the uses.
+// VerifiedBy checks that peers with the same CAs accept the certificate for each of the given uses.
 func (f Files) VerifiedBy(m *Material, uses ...x509.ExtKeyUsage) error {
 	intermediates := x509.NewCertPool()
 	for _, der := range m.Cert.Certificate[1:] {
@@ -141,7 +141,7 @@ func useName(u x509.ExtKeyUsage) string {
 	return "serverAuth"
 }
 
-// subject names a certificate in a message.
+// `subject` returns a certificate's name for use in a message.
 func subject(c *x509.Certificate) string {
 	if s := c.Subject.String(); s != "" {
 		return s

@@ -37,7 +37,7 @@ type Files struct {
 type Missing struct {
 	// Setting names the setting that is not set.
 	Setting string
-	// Because says why it is needed.
+	// Because says why the setting is needed.
 	Because string
 }
 
@@ -75,8 +75,8 @@ type Source struct {
 	warned string
 }
 
-// Open reads all files that are set. If the function check is not nil, it validates the material now and after every change. If the
-// logger is not nil, it logs changes.
+// Open reads all files that are set. If `check` is not nil, it is called to validate the material now and after every change. If
+// `log` is not nil, changes are logged to it.
 func Open(files Files, check func(*Material) error, log *slog.Logger) (*Source, error) {
 	if m := files.Incomplete(); m != nil {
 		return nil, m
@@ -102,8 +102,8 @@ func Open(files Files, check func(*Material) error, log *slog.Logger) (*Source, 
 // Files returns the files that the source reads.
 func (s *Source) Files() Files { return s.files }
 
-// Current returns the current content of the files. If that is unusable, for example while only one of two files has been replaced, it returns
-// the previous content and logs why.
+// Current returns the current content of the files. If that content is unusable, for example while only one of two files has been
+// replaced, Current returns the previous content and logs why.
 func (s *Source) Current() *Material {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +135,7 @@ func (s *Source) describe() string {
 	return fmt.Sprintf("%s (%s, until %s)", s.files.Cert.Name, subject(s.now.Cert.Leaf), s.now.Cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
 }
 
-// read returns the content of the certificate, key and CA files, with nil for each file that is not set.
+// `read` returns the content of the certificate, key and CA files, with nil for each file that is not set.
 func (s *Source) read() ([][]byte, error) {
 	out := make([][]byte, 3)
 	var errs []error

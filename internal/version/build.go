@@ -18,7 +18,7 @@ type Build struct {
 	Modified bool `json:"modified,omitempty"`
 }
 
-// packaged is the commit of a build by `make packages`, followed by +dirty if there were uncommitted changes. The linker sets it,
+// `packaged` is the commit of a build by `make packages`, followed by +dirty if there were uncommitted changes. The linker sets it,
 // because the go command's own stamp differs between a clone and a work tree, and packages must be identical.
 var packaged string
 

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Apply applies the sections as one change; changes of a divided list or map go to its rows. If divide is set, a list or map that would become
-// too large for one value is divided. It returns the errors of the store.
+// Apply applies the sections as one change; changes of a divided list or map go to its rows. If `divide` is set, a list or map that
+// would become too large for one value is divided. It returns the errors of the store.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) error {
 	if s.values {
 		if err := s.divideValues(sections, nowMs); err != nil {
@@ -43,12 +43,12 @@ type translation struct {
 	s    *State
 	out  []keyedstate.Section
 	kept map[place]*kept
-	// The field stay holds the values that this batch alone makes too large for one value. They end up divided, whatever they were
+	// The field `stay` holds the values that this batch alone makes too large for one value. They end up divided, whatever they were
 	// before.
 	stay map[place]bool
 }
 
-// A kept value tracks a divided list or map during a batch.
+// `kept` tracks a divided list or map during a batch.
 type kept struct {
 	head    head
 	gone    bool     // an operation of the batch has deleted or replaced it
@@ -56,7 +56,8 @@ type kept struct {
 	grown   bool     // the head has changed
 }
 
-// translate returns the sections with divided values translated. Sections without any are returned unchanged.
+// translate returns `sections` with each operation on a divided value replaced by operations on its rows. Other sections are
+// returned unchanged.
 func (s *State) translate(sections []keyedstate.Section, stay map[place]bool) ([]keyedstate.Section, error) {
 	t := translation{s: s, stay: stay}
 	for i := range sections {
@@ -84,7 +85,7 @@ func (s *State) translate(sections []keyedstate.Section, stay map[place]bool) ([
 	return t.out, nil
 }
 
-// look finds the divided lists and maps that a section changes.
+// `look` finds the divided lists and maps that a section changes.
 func (t *translation) look(sec *keyedstate.Section) (any bool, err error) {
 	state, err := t.s.cfg.StateIndex(sec.StateID)
 	if err != nil || len(t.stay) == 0 && !t.s.mayHave(state) || !t.s.mayDivide(state) || !wellFormed(sec) {
@@ -152,7 +153,7 @@ func eachOp(sec *keyedstate.Section, f func(op byte, key, operand []byte) error)
 	return nil
 }
 
-// section translates one section that changes divided lists or maps.
+// `section` translates one section that changes divided lists or maps.
 func (t *translation) section(sec *keyedstate.Section) error {
 	state, err := t.s.cfg.StateIndex(sec.StateID)
 	if err != nil {
@@ -188,7 +189,7 @@ func (t *translation) section(sec *keyedstate.Section) error {
 	return nil
 }
 
-// op translates one operation on a divided list or map.
+// `op` translates one operation on a divided list or map.
 func (t *translation) op(out *keyedstate.Section, p *place, k *kept, op byte, operand []byte) error {
 	switch op {
 	case keyedstate.OpAppend:
@@ -239,7 +240,7 @@ func (t *translation) op(out *keyedstate.Section, p *place, k *kept, op byte, op
 	return nil
 }
 
-// append puts elements at the end of a divided list: into its newest row, and into new ones.
+// `append` adds elements to the end of a divided list. It fills the newest row first, and then creates new rows.
 func (t *translation) append(out *keyedstate.Section, p *place, k *kept, elements []byte) error {
 	h, most, perElement := &k.head, min(listRowBytes, int(t.s.cfg.MaxValueBytes)/4), 0
 	if t.s.config(p).TTLMs > 0 {
@@ -270,7 +271,7 @@ func (t *translation) append(out *keyedstate.Section, p *place, k *kept, element
 	return nil
 }
 
-// putEntries puts entries of a map, without times, into their rows.
+// putEntries writes map entries, which carry no timestamps, into their rows.
 func putEntries(out *keyedstate.Section, p *place, entries []byte, written func(row []byte)) error {
 	for len(entries) > 0 {
 		e, rest, err := statevalue.NextEntry(entries, false)
@@ -311,7 +312,7 @@ func add(out *keyedstate.Section, op byte, key, value []byte) {
 	out.ValueLengths, out.Values = append(out.ValueLengths, uint32(len(value))), append(out.Values, value...)
 }
 
-// addStored sets a stored value with the times that it has.
+// addStored adds an operation to `out` that sets a stored value and preserves its timestamps.
 func addStored(out *keyedstate.Section, st *keyedstate.StateConfig, key, stored []byte) {
 	if st.TTLMs > 0 {
 		add(out, keyedstate.OpStored, key, stored)

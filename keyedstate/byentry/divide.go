@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// number encodes the number of a list's row so that byte order equals numeric order.
+// `number` encodes the number of a list's row so that byte order equals numeric order.
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 // additions lists the amounts that a batch adds to lists and maps, in the order of the batch.
@@ -30,7 +30,7 @@ func (a *additions) add(p place, n int) {
 	a.bytes[p] += n
 }
 
-// above returns the places to which the batch adds more bytes than a limit.
+// `above` returns the places to which the batch adds more than `limit` bytes.
 func (a *additions) above(limit int) map[place]bool {
 	out := map[place]bool{}
 	for p, n := range a.bytes {
@@ -41,7 +41,7 @@ func (a *additions) above(limit int) map[place]bool {
 	return out
 }
 
-// grown returns an upper bound on what a batch adds to each list and map.
+// `grown` returns an upper bound on the number of bytes that a batch adds to each list and map.
 func (s *State) grown(sections []keyedstate.Section) *additions {
 	var grown additions
 	for i := range sections {
@@ -111,7 +111,7 @@ func (s *State) divideValuesOf(state int, sec *keyedstate.Section, nowMs int64) 
 	return err
 }
 
-// divideLonger divides the values that exceed limit bytes once the additions are counted.
+// divideLonger divides the values that exceed `limit` bytes once the additions are counted.
 func (s *State) divideLonger(added *additions, limit int, nowMs int64) (n int, err error) {
 	var out []keyedstate.Section
 	for _, p := range added.places {
@@ -134,7 +134,7 @@ func (s *State) divideLonger(added *additions, limit int, nowMs int64) (n int, e
 	return len(out), s.store.Apply(out, nowMs)
 }
 
-// divided returns the section that turns a value into rows.
+// `divided` returns the section that turns a value into rows.
 func (s *State) divided(p *place, value []byte) (out keyedstate.Section, err error) {
 	st := s.config(p)
 	s.found(p.state)
@@ -169,7 +169,7 @@ func (s *State) divided(p *place, value []byte) (out keyedstate.Section, err err
 	return out, nil
 }
 
-// dividedList adds the rows of a list, with the times that its elements have.
+// dividedList adds the rows of a list to `out`, preserving the timestamps of the elements.
 func dividedList(out *keyedstate.Section, st *keyedstate.StateConfig, p *place, list []byte) error {
 	var h head
 	for len(list) > 0 {

@@ -67,8 +67,8 @@ func (s *State) GetDividing(stateID uint32, keyGroup int64, keyLengths []uint32,
 	return s.Get(stateID, keyGroup, keyLengths, keys, dst, nowMs)
 }
 
-// DivideRead divides those of the keys whose list or map is longer than WholeBytes, for a client that is about to read
-// them.
+// DivideRead divides each list or map under the given keys that is longer than WholeBytes. Call it before a client reads those
+// keys.
 func (s *State) DivideRead(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, nowMs int64) error {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil || s.cfg.States[state].Kind == keyedstate.KindValue {
@@ -88,7 +88,7 @@ func (s *State) DivideRead(stateID uint32, keyGroup int64, keyLengths []uint32, 
 	return err
 }
 
-// Entry returns one entry of a map, encoded as a map of its own, whether or not the map is divided. The result found is false if
+// Entry returns one entry of a map, encoded as a map of its own, whether or not the map is divided. The result `found` is false if
 // there is no such entry.
 func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs int64) (value []byte, found bool, err error) {
 	state, err := s.cfg.StateIndex(stateID)
@@ -117,7 +117,7 @@ func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs i
 }
 
 // Page returns a page of a list or map, encoded like a whole value. It also returns the position of the next page, or nil after the
-// last page. For the first page, pass nil as the parameter after.
+// last page. For the first page, pass nil as the parameter `after`.
 func (s *State) Page(stateID uint32, keyGroup int64, key, after []byte, maxBytes int, nowMs int64) (part, next []byte, err error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil {
@@ -159,8 +159,8 @@ var errStopped = errors.New("there are more rows")
 
 const scanRows, scanBytes = 1 << 16, 2 << 20
 
-// rows calls f with the rows of a list or map, in order. If f returns false, rows returns errStopped. The parameter after is the
-// suffix of the row key after which to start.
+// `rows` calls f for each row of a list or map, in order. If f returns false, the result is errStopped. `after` is the suffix of
+// the row key after which to start.
 func (s *State) rows(p *place, after []byte, f func(row, value []byte) (bool, error)) error {
 	prefix := keyedstate.RowPrefix(nil, []byte(p.key))
 	at := keyedstate.Cursor{KeyGroup: s.group(p), AfterKey: true, Key: append(bytes.Clone(prefix), after...)}
@@ -197,7 +197,7 @@ func stopped(more bool) error {
 // ErrTooLong means that a divided list or map does not fit into one answer.
 var ErrTooLong = errors.New("the list or map is too large to be read as one value")
 
-// Whole returns a divided list or map as one value of at most limit bytes. Errors: ErrTooLong.
+// Whole returns a divided list or map as one value of at most `limit` bytes. Errors: ErrTooLong.
 func (s *State) Whole(stateID uint32, keyGroup int64, key []byte, limit int, nowMs int64) (value []byte, err error) {
 	var after []byte
 	for {

@@ -17,8 +17,8 @@ const (
 	WholeBytes = 64 << 10
 	// listRowBytes is the size up to which a row of a list grows.
 	listRowBytes = 4 << 10
-	// longestWhich is how many bytes of an entry's key fit into its row's key; a longer key ends in a hash. Two entries may then
-	// share a row, which is a map.
+	// longestWhich is how many bytes of a map entry's key fit into the row key. A longer key is shortened and ends in a hash, so
+	// two entries may share a row. That works because each row is itself a map.
 	longestWhich = keyedstate.MaxRowSuffix - 64
 )
 
@@ -33,13 +33,13 @@ type Store interface {
 type State struct {
 	store Store
 	cfg   *keyedstate.SpaceConfig
-	// The field none marks, by index in cfg.States, the states without divided values. It is nil before the first call of Survey.
+	// The field `none` marks, by index in cfg.States, the states without divided values. It is nil before the first call of Survey.
 	none []bool
-	// The field values is set if plain value states may be divided too.
+	// The field `values` is set if plain value states may be divided too.
 	values bool
 }
 
-// New makes a State of a store with a normalized configuration.
+// New returns a State that wraps `store`. cfg must be normalized.
 func New(store Store, cfg *keyedstate.SpaceConfig) *State { return &State{store: store, cfg: cfg} }
 
 // WithValues lets values arrive in pieces: APPEND adds bytes to the value of a key. A value is incomplete until its last piece, so
@@ -72,7 +72,7 @@ func (s *State) Survey() error {
 	return nil
 }
 
-// look reports whether a state has rows, by checking each key group that has any key.
+// `look` reports whether a state has rows, by checking each key group that has any key.
 func (s *State) look(state int) (some bool, err error) {
 	if store, ok := s.store.(interface{ HasNoRows(state int) bool }); !s.mayDivide(state) || ok && store.HasNoRows(state) {
 		return false, nil
@@ -92,7 +92,7 @@ func (s *State) look(state int) (some bool, err error) {
 	return false, nil
 }
 
-// rowsKnown is a store that knows which states have no rows.
+// rowsKnown is implemented by stores that know which states have no rows.
 type rowsKnown interface{ MayHaveRows(state int) bool }
 
 // mayHave reports whether a state may have divided lists or maps.
@@ -104,14 +104,14 @@ func (s *State) mayHave(i int) bool {
 	return !ok || known.MayHaveRows(i)
 }
 
-// found records that a state has a divided value.
+// `found` records that a state has a divided value.
 func (s *State) found(i int) {
 	if s.none != nil {
 		s.none[i] = false
 	}
 }
 
-// place is one key of one state.
+// `place` identifies one key of one state.
 type place struct {
 	state int    // index in the configuration
 	named int64  // the key group as a section names it
@@ -120,7 +120,7 @@ type place struct {
 
 func (s *State) config(p *place) *keyedstate.StateConfig { return &s.cfg.States[p.state] }
 
-// group returns the key group of a place.
+// `group` returns the key group of p.
 func (s *State) group(p *place) uint32 {
 	if p.named != keyedstate.ByHash {
 		return uint32(p.named)
@@ -128,7 +128,7 @@ func (s *State) group(p *place) uint32 {
 	return keyedstate.KeyGroup([]byte(p.key), s.cfg.NumGroups)
 }
 
-// rowOf appends the key of a row.
+// rowOf appends the key of a row to dst.
 func (p *place) rowOf(dst []byte, kind byte, which []byte) []byte {
 	dst = append(keyedstate.RowPrefix(dst, []byte(p.key)), kind)
 	if len(which) <= longestWhich {
@@ -141,13 +141,13 @@ func (p *place) rowOf(dst []byte, kind byte, which []byte) []byte {
 // divisible reports whether a key is short enough to appear in row keys. The value of a longer key is never divided.
 func divisible(key []byte) bool { return len(key) <= math.MaxUint16 && !keyedstate.IsRow(key) }
 
-// head is the content of a list's head row: where the next elements go. The head of a map has no content.
+// `head` is the content of a list's head row, which records where the next elements go. The head row of a map has no content.
 type head struct {
 	row  uint64 // the newest
 	size int    // of it, in bytes
 }
 
-// value returns the stored value of a head. It never expires.
+// `value` returns the stored value of a head row. That value never expires.
 func (h head) value(st *keyedstate.StateConfig) []byte {
 	number := binary.LittleEndian.AppendUint64(nil, h.row<<24|uint64(min(h.size, 1<<24-1)))
 	var value []byte
@@ -180,7 +180,7 @@ func headOf(st *keyedstate.StateConfig, value []byte) (head, error) {
 	return head{row: n >> 24, size: int(n & (1<<24 - 1))}, nil
 }
 
-// heads reads the head rows of some keys of one state and key group. The field Found of the result has one byte for each key.
+// `heads` reads the head rows of the given keys, which belong to one state and key group. vals.Found holds one byte for each key.
 func (s *State) heads(state int, named int64, keys [][]byte) (vals keyedstate.Values, err error) {
 	var lengths []uint32
 	var packed []byte
@@ -193,7 +193,7 @@ func (s *State) heads(state int, named int64, keys [][]byte) (vals keyedstate.Va
 	return vals, err
 }
 
-// eachValue calls f with the rows of an answer.
+// eachValue calls f for each row of v, the result of a Get.
 func eachValue(v *keyedstate.Values, from, valuesFrom int, f func(i int, found byte, value []byte) error) error {
 	values := v.Values[valuesFrom:]
 	for i := from; i < len(v.Found); i++ {

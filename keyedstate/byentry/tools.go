@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Any reports whether lists or maps of any state are divided, or may be.
+// Any reports whether any state may contain a divided list or map.
 func (s *State) Any() bool {
 	for i := range s.cfg.States {
 		if s.mayHave(i) {

@@ -1,3 +1,3 @@
-// Package timers finds the timers of a subtask that are due, in the order of their times over all of its key groups. Their
-// keys are those of keyedstate.TimerKey.
+// Package timers finds a subtask's due timers, in time order across all of its key groups. Timer keys are encoded by
+// keyedstate.TimerKey.
 package timers

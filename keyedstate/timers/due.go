@@ -2,7 +2,7 @@ package timers
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// Query asks for timers.
+// Query selects the due timers that Index.Read returns.
 type Query struct {
 	// UntilMs is the latest time to return, in ms since 1970.
 	UntilMs int64

@@ -18,7 +18,7 @@ type Store interface {
 // it at a time.
 type Table interface {
 	Store
-	// Entries is how many timers a state has.
+	// Entries returns the number of timers in the given state.
 	Entries(stateID uint32) int64
 }
 
@@ -26,40 +26,40 @@ const (
 	// keptTimers is roughly how many timers an Index keeps in memory. For a Table it keeps 1/keptPart of all timers if that is
 	// more.
 	keptTimers, keptPart = 1 << 17, 8
-	// leastRead is how many timers of a key group are read at a time, at least.
+	// leastRead is the minimum number of timers that are read from a key group at a time.
 	leastRead = 64
 	readBytes = 4 << 20
 
-	// The constant everything sorts after the keys of all timers.
+	// The constant `everything` sorts after the keys of all timers.
 	everything = "\xff\xff"
 )
 
-// Index keeps the next timers of one state in order. It reads them from the store on demand, key group by key group, and is told of every
-// change. The cost of a query thus depends on its result, not on how many timers wait or whether the backend is ordered. It is safe for
-// concurrent use.
+// Index keeps the next timers of one state in order. It reads them from the store on demand, key group by key group, and is
+// notified of every change. The cost of a query thus depends on its result, not on how many timers wait or whether the backend is
+// ordered. It is safe for concurrent use.
 type Index struct {
 	cfg     *keyedstate.SpaceConfig
 	stateID uint32
 
 	mu sync.Mutex
-	// The field next holds, for each key group, exactly the timers after the key floor and up to that group's element of the field
-	// through. It is nil if nothing is cached.
+	// `next` caches, for each key group, exactly the timers whose keys are greater than `floor` and at most that group's element of
+	// `through`. It is nil if nothing is cached.
 	next *runs
-	// The field after is the key at which the newest query began. The field floor is "", or the key at which the newest query had
+	// The field `after` is the key at which the newest query began. The field `floor` is "", or the key at which the newest query had
 	// begun when the cache last grew too large.
 	floor, after string
-	// The field through holds the key up to which each key group has been read, indexed by key group - Start. An element is "" if
-	// nothing was read, and the constant everything if the whole group was read.
+	// The field `through` holds the key up to which each key group has been read, indexed by key group - Start. An element is "" if
+	// nothing was read, and the constant `everything` if the whole group was read.
 	through []string
-	// The field least is the smallest key in the field through. Up to that key, the cache is complete.
+	// The field `least` is the smallest key in the field `through`. Up to that key, the cache is complete.
 	least string
-	// The field kept is how many timers the index may hold.
+	// The field `kept` is how many timers the index may hold.
 	kept int
-	// unasked counts the changes since the last query.
+	// `unasked` counts the changes since the last query.
 	unasked int
 }
 
-// New returns the Index of a state with a normalized configuration. It costs nothing until the first query.
+// New returns the Index for the given state. cfg must be normalized. The Index costs nothing until the first query.
 func New(cfg *keyedstate.SpaceConfig, stateID uint32) *Index {
 	return &Index{cfg: cfg, stateID: stateID}
 }
@@ -95,7 +95,7 @@ func (x *Index) Read(st Store, q Query) (*Due, error) {
 	}
 }
 
-// readOn reads more timers of the key groups that have been read least far.
+// readOn reads more timers from the key groups whose read position is furthest behind.
 func (x *Index) readOn(st Store) error {
 	x.kept = keptTimers
 	if t, ok := st.(Table); ok {
@@ -114,7 +114,8 @@ func (x *Index) readOn(st Store) error {
 		if err != nil {
 			return err
 		}
-		// The page also completes the later key groups that it has passed, so few timers cost few scans however many groups there are.
+		// The page also completes the later key groups that it has passed. So a small number of timers needs only a few scans,
+		// regardless of the number of groups.
 		end := x.cfg.End
 		if !done {
 			end = max(next.KeyGroup, group+1)
@@ -178,13 +179,14 @@ func (x *Index) Apply(sec *keyedstate.Section) {
 	}
 }
 
-// dropAsked forgets the timers before the newest query. The reader has fired them, and their deletions will follow.
+// dropAsked forgets the timers that precede the start of the newest query. The reader has fired them, and their deletions will
+// follow.
 func (x *Index) dropAsked() {
 	x.floor = x.after
 	x.next.sorted = x.next.after(x.floor)
 }
 
-// cut forgets all but the earliest timers.
+// `cut` forgets all but the earliest timers.
 func (x *Index) cut() {
 	x.dropAsked()
 	x.next.sort(true)

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/keysort"
 )
 
-// timer is a timer with its key group, or the deletion of one.
+// `timer` represents a timer and its key group, or the deletion of a timer.
 type timer struct {
 	key   string
 	group uint32
@@ -22,11 +22,11 @@ func compare(a, b *timer) int {
 	return cmp.Compare(a.group, b.group)
 }
 
-// runs holds timers in sorted runs. Changes are collected, sorted at the next query, and merged with older runs of similar size.
+// `runs` holds timers in sorted runs. Changes are collected, sorted at the next query, and merged with older runs of similar size.
 // Memory is thus accessed sequentially, whereas a tree would miss the processor's cache several times for each timer.
 type runs struct {
-	// sorted holds the runs, oldest first, each with a timer at most once. The newest run that has a timer decides whether it
-	// exists.
+	// `sorted` holds the runs, oldest first. A timer appears at most once in each run. The newest run that contains a timer decides
+	// whether the timer exists.
 	sorted [][]timer
 	fresh  []timer
 	room   keysort.Room
@@ -41,7 +41,7 @@ func (r *runs) len() int {
 	return n
 }
 
-// sort turns the fresh changes into a run. If the flag all is set, it merges everything into one run without deletions.
+// `sort` turns the fresh changes into a run. If the flag `all` is set, it merges everything into one run without deletions.
 func (r *runs) sort(all bool) {
 	if fresh := r.fresh; len(fresh) > 0 {
 		order := keysort.Order(&r.room, len(fresh), func(i uint32) string { return fresh[i].key },
@@ -60,7 +60,7 @@ func (r *runs) sort(all bool) {
 	}
 }
 
-// pack copies the keys, so that they lie in order and keep nothing else in memory.
+// `pack` copies the keys of `run`, so that they are adjacent in memory and do not keep other allocations alive.
 func pack(run []timer) {
 	size := 0
 	for i := range run {
@@ -78,7 +78,7 @@ func pack(run []timer) {
 	}
 }
 
-// newest keeps only the last change of each timer. The oldest run needs no deletions.
+// `newest` keeps only the last change of each timer. The oldest run needs no deletions.
 func newest(run []timer, oldest bool) []timer {
 	out := run[:0]
 	for i := range run {
@@ -106,7 +106,7 @@ func merge(older, newer []timer, oldest bool) []timer {
 // cursor holds the unread remainder of each run.
 type cursor [][]timer
 
-// after returns a cursor at the first timer whose key is greater than key.
+// `after` returns a cursor at the first timer whose key is greater than `key`.
 func (r *runs) after(key string) cursor {
 	r.sort(false)
 	c := slices.Clone(r.sorted)
@@ -116,13 +116,13 @@ func (r *runs) after(key string) cursor {
 	return c
 }
 
-// above returns the index of the first timer whose key is greater.
+// `above` returns the index of the first timer in `run` whose key is greater than `key`.
 func above(run []timer, key string) int {
 	at, _ := slices.BinarySearchFunc(run, key, func(t timer, key string) int { return cmp.Or(strings.Compare(t.key, key), -1) })
 	return at
 }
 
-// next returns the newest change of the next timer, nil at the end.
+// `next` returns the newest change of the next timer, or nil at the end.
 func (c cursor) next() (first *timer) {
 	var have uint64 // bit mask of the runs that begin with this timer; each run is more than twice as long as the next
 	for i, run := range c {

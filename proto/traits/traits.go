@@ -1,4 +1,5 @@
-// Package traits returns the traits of a job's sources and sinks. Code outside the connectors asks for a trait, and never for a name.
+// Package traits returns the traits of a job's sources and sinks. Code outside the connectors checks a trait, never a connector's
+// name.
 //
 // Specifications from before cluster version 11 have no traits. For those, this package derives the traits from the names of the connectors
 // that release 0.2.0 had. That list is frozen: a new connector never appears here.
@@ -11,8 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// OfSource returns the traits of a source. The result is nil for a nil source, and for one that the nodes have no connector for. It
-// must not be changed.
+// OfSource returns the traits of a source. It returns nil if s is nil, or if the nodes have no connector for s. The caller must not
+// modify the result.
 func OfSource(s *holdfastv1.SourceSpec) *holdfastv1.SourceTraits {
 	if s.GetTraits() != nil {
 		return s.Traits
@@ -26,7 +27,7 @@ func OfSource(s *holdfastv1.SourceSpec) *holdfastv1.SourceTraits {
 	return nil
 }
 
-// Ends reports whether a source is known to end. That includes the sources that the clients bring for examples and tests.
+// Ends reports whether a source is known to end. That includes the sources that the clients provide for examples and tests.
 func Ends(s *holdfastv1.SourceSpec) bool {
 	switch s.GetConnector() {
 	case "file", "given":
@@ -49,8 +50,8 @@ func ofOldFileSource(s *holdfastv1.SourceSpec) *holdfastv1.SourceTraits {
 	}
 }
 
-// OfSink returns the traits of a sink. The result is nil for a nil sink, and for one that the nodes have no connector for. It must not be
-// changed.
+// OfSink returns the traits of a sink. It returns nil if k is nil, or if the nodes have no connector for k. The caller must not
+// modify the result.
 func OfSink(k *holdfastv1.SinkSpec) *holdfastv1.SinkTraits {
 	if k.GetTraits() != nil {
 		return k.Traits
@@ -58,7 +59,8 @@ func OfSink(k *holdfastv1.SinkSpec) *holdfastv1.SinkTraits {
 	return ofOldSink(k.GetConnector(), k.GetProperties())
 }
 
-// OfDescribedSink is like [OfSink]. A description has no properties, so the traits that depend on a property may be missing.
+// OfDescribedSink is like [OfSink], but takes a sink's description. A description has no properties, so the traits that depend on a
+// property may be missing.
 func OfDescribedSink(d *holdfastv1.SinkDescription) *holdfastv1.SinkTraits {
 	if d.GetTraits() != nil {
 		return d.Traits
@@ -66,8 +68,8 @@ func OfDescribedSink(d *holdfastv1.SinkDescription) *holdfastv1.SinkTraits {
 	return ofOldSink(d.GetConnector(), nil)
 }
 
-// OfNamedSink returns the traits that a connector's name implies, for code that shapes a job before the job has traits. The result is nil for
-// every connector after 0.2.0.
+// OfNamedSink returns the traits that a connector's name implies, for code that shapes a job before the job has traits. The result
+// is nil for connectors that were added after release 0.2.0.
 func OfNamedSink(connector string) *holdfastv1.SinkTraits { return ofOldSink(connector, nil) }
 
 // WritesTopics reports whether a sink with these traits, which may be nil, writes records to Kafka topics.

@@ -2,18 +2,18 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// flush is the scratch memory of Apply, kept so that repeated calls allocate nothing.
+// `flush` is the scratch memory of Apply, kept so that repeated calls allocate nothing.
 type flush struct {
 	keyedstate.Batch
 	undo keyedstate.Undo
-	// scratch is the buffer in which values of lists, maps and states with a TTL are built.
+	// `scratch` is the buffer in which values of lists, maps and states with a TTL are built.
 	scratch []byte
 	nowMs   int64
-	// stored is set if the values are in stored form, as in Load.
+	// `stored` is set if the values are in stored form, as in Load.
 	stored bool
 }
 
-// begin empties the scratch memory.
+// `begin` empties the scratch memory.
 func (f *flush) begin(nowMs int64, stored bool) {
 	f.undo.Reset()
 	f.nowMs, f.stored = nowMs, stored
@@ -24,7 +24,7 @@ func (f *flush) begin(nowMs int64, stored bool) {
 // ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge, ErrTableFull, and ErrStateTooLarge (*StateTooLargeError), for which only the size after
 // the last section counts.
 //
-// Apply is a write.
+// Apply counts as a write under the Store's concurrency rules.
 func (s *Store) Apply(id uint64, sections []keyedstate.Section, nowMs int64) error {
 	sp, err := s.space(id)
 	if err != nil {
@@ -60,7 +60,7 @@ func (f *flush) apply(sp *space, sections []keyedstate.Section) error {
 		return err
 	}
 	if f.fits(sp) && f.valuesFit(sp, sections) {
-		return f.run(sp, sections, nil) // without an undo log it cannot fail
+		return f.run(sp, sections, nil) // without an undo log, `run` cannot fail
 	}
 	err := f.run(sp, sections, &f.undo)
 	if err == nil {
@@ -74,8 +74,8 @@ func (f *flush) apply(sp *space, sections []keyedstate.Section) error {
 	return err
 }
 
-// fits reports whether no limit can be reached even if every key is new. Most
-// flushes fit, and then nothing has to be kept for a rollback.
+// `fits` reports whether the flush stays within all limits even if every key is new. Most flushes do, and then nothing has to be
+// kept for a rollback.
 func (f *flush) fits(sp *space) bool {
 	for i := range sp.live {
 		if f.Bound(i) == 0 {
@@ -92,7 +92,7 @@ func (f *flush) fits(sp *space) bool {
 	return true
 }
 
-// limits checks the states that the flush touched as they are now.
+// `limits` checks the current size of each state that the flush touched against its limit.
 func (f *flush) limits(sp *space) error {
 	for i := range sp.live {
 		limit := sp.cfg.States[i].MaxBytes
@@ -103,8 +103,8 @@ func (f *flush) limits(sp *space) error {
 	return nil
 }
 
-// run applies checked sections. With an undo log it also watches the size of
-// each table, and may stop with an error to be rolled back.
+// `run` applies validated sections. If an undo log is given, it also checks the size of each table, and may stop with an error. The
+// caller must then roll back.
 func (f *flush) run(sp *space, sections []keyedstate.Section, u *keyedstate.Undo) error {
 	hashes := f.Hashes()
 	for i := range sections {
@@ -178,7 +178,7 @@ func (sp *space) remove(d *stateData, group int, hash uint32, key []byte) {
 	d.account(t, bytes, entries)
 }
 
-// account updates the state's totals for a table that previously had the given bytes and entries.
+// `account` updates the state's totals after t has changed. `bytes` and `entries` are t's previous size and entry count.
 func (d *stateData) account(t *table, bytes int64, entries int) {
 	d.bytes += t.bytes - bytes
 	d.entries += int64(t.entries - entries)

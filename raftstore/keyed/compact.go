@@ -11,7 +11,7 @@ import (
 // minGarbage is how many dead bytes any arena may hold, however small it is.
 const minGarbage = 1 << 10
 
-// appendEntry writes an entry at the end of the arena, and returns its offset. The parameter room is the capacity for the value, in
+// appendEntry writes an entry at the end of the arena, and returns its offset. The parameter `room` is the capacity for the value, in
 // bytes.
 func (t *table) appendEntry(key, value []byte, room int) uint32 {
 	off := len(t.arena)
@@ -39,14 +39,14 @@ func (t *table) reserve(n int) {
 	t.arena = grown
 }
 
-// entrySize returns the arena bytes of the entry at off, live or dead.
+// entrySize returns the number of arena bytes that the entry at offset `off` occupies, whether it is live or dead.
 func (t *table) entrySize(off int) int {
 	e := t.arena[off:]
 	keyLen := binary.LittleEndian.Uint32(e) &^ deadBit
 	return entryHeader + int(keyLen) + int(binary.LittleEndian.Uint32(e[valueCapAt:]))
 }
 
-// dead reports whether no slot refers to the entry at off.
+// `dead` reports whether no slot refers to the entry at offset `off`.
 func (t *table) dead(off int) bool {
 	return binary.LittleEndian.Uint32(t.arena[off:])&deadBit != 0
 }
@@ -58,7 +58,7 @@ func (t *table) kill(off uint32) {
 	binary.LittleEndian.PutUint32(e, binary.LittleEndian.Uint32(e)|deadBit)
 }
 
-// each calls f with every live entry in the order of the arena, until f returns false. A nil table is empty.
+// `each` calls f for every live entry in arena order, until f returns false. A nil table is empty.
 func (t *table) each(f func(off uint32, key, value []byte) bool) {
 	if t == nil {
 		return
@@ -78,8 +78,8 @@ func (t *table) maybeCompact() {
 	}
 }
 
-// compact slides the live entries to the front of the arena, in place and in
-// order, and gives memory back if most of it is no longer needed.
+// `compact` slides the live entries to the front of the arena, in place and in order, and gives memory back if most of it is no
+// longer needed.
 func (t *table) compact() {
 	to := 0
 	for off := 0; off < len(t.arena); {
@@ -103,7 +103,7 @@ func (t *table) compact() {
 	}
 }
 
-// relocate points the slot of the entry at off to another offset.
+// `relocate` updates the slot of the entry at offset `off` so that it points to offset `to`.
 func (t *table) relocate(off, to uint32) {
 	mask := uint32(len(t.slots) - 1)
 	i := uint32(xxhash.Sum64(t.key(off))) & mask

@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// cleaner tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, using credit that
-// the ops of flushes earn. Its work depends only on contents and commands, so every replica removes the same entries at the same
-// log index. It is part of the snapshot.
+// `cleaner` tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, and pays for
+// that work with credit that each flushed op earns. Its work depends only on contents and commands, so every replica removes the
+// same entries at the same log index. It is part of the snapshot.
 type cleaner struct {
 	state, group uint32 // indices: the next table
 	credit       uint64
@@ -22,12 +22,13 @@ const (
 	cleanPerOp    = 4
 	cleanPerFlush = 64
 	cleanBytes    = 64
-	// cleanTables limits the tables that one flush cleans. keepCredit limits the credit that is saved up when tables were cheap.
+	// cleanTables limits the number of tables that one flush cleans. keepCredit limits the unused credit that is carried over when
+	// the tables were cheap to clean.
 	cleanTables = 32
 	keepCredit  = 1 << 12
 )
 
-// hasTTL reports whether a state of the space has a TTL.
+// hasTTL reports whether any state of the space has a TTL.
 func (sp *space) hasTTL() bool {
 	return slices.ContainsFunc(sp.cfg.States, func(c keyedstate.StateConfig) bool { return c.TTLMs > 0 })
 }
@@ -49,7 +50,7 @@ func (sp *space) cleanUp(sections []keyedstate.Section, nowMs int64) {
 		if cost := cleanCost(&sp.cfg.States[si], t); cost <= c.credit {
 			c.credit -= cost
 		} else {
-			return // the credit grows until it is enough
+			return // wait until later flushes have earned enough credit
 		}
 		sp.cleanTable(si, int(c.group), nowMs)
 		c.next(sp)
@@ -64,7 +65,7 @@ func cleanCost(cfg *keyedstate.StateConfig, t *table) uint64 {
 	return 1 + uint64(t.entries) + uint64(t.bytes)/cleanBytes
 }
 
-// next moves to the next table, past states without a TTL.
+// `next` advances to the next table, skipping states without a TTL.
 func (c *cleaner) next(sp *space) {
 	c.group++
 	if c.group < sp.cfg.End-sp.cfg.Start && sp.cfg.States[c.state].TTLMs > 0 {
@@ -79,13 +80,13 @@ func (c *cleaner) next(sp *space) {
 	}
 }
 
-// within reports whether the cleaner's position is valid for the space.
+// `within` reports whether the cleaner's position is valid for the space.
 func (c cleaner) within(cfg *keyedstate.SpaceConfig) bool {
 	return (c.state == 0 || int(c.state) < len(cfg.States)) && (c.group == 0 || c.group < cfg.End-cfg.Start)
 }
 
-// dropExpired removes all expired entries from the states with a TTL that are above their limit, and reports whether there are such
-// states.
+// dropExpired removes all expired entries from each state that has a TTL and exceeds its size limit. It reports whether there was
+// any such state.
 func (sp *space) dropExpired(nowMs int64) (dropped bool) {
 	for si := range sp.live {
 		limit := sp.cfg.States[si].MaxBytes
@@ -100,14 +101,14 @@ func (sp *space) dropExpired(nowMs int64) (dropped bool) {
 	return dropped
 }
 
-// cleanTable removes the expired entries of one table. A table without any is only read.
+// cleanTable removes the expired entries of one table. A table without expired entries is not modified.
 func (sp *space) cleanTable(si, group int, nowMs int64) {
 	cfg, d := &sp.cfg.States[si], &sp.live[si]
 	t := d.table(group)
 	if t == nil || cfg.TTLMs == 0 {
 		return
 	}
-	var expired [][]byte // copies, because the table moves its entries
+	var expired [][]byte // the keys are copied, because the table moves its entries
 	t.each(func(_ uint32, key, value []byte) bool {
 		if cfg.AnyExpired(value, nowMs) {
 			expired = append(expired, slices.Clone(key))

@@ -10,9 +10,8 @@ type Frozen struct {
 	states []stateData
 }
 
-// Frozen returns a frozen version of a space for reading with no lock; the
-// call itself is a read of the Store. Errors: ErrUnknownSpace,
-// ErrUnknownVersion (also for 0: the live state is not immutable).
+// Frozen returns a frozen version of a space, which can be read without a lock. The call itself counts as a read of the Store.
+// Errors: ErrUnknownSpace, ErrUnknownVersion (also for version 0, because the live state is not immutable).
 func (s *Store) Frozen(id, version uint64) (*Frozen, error) {
 	sp, err := s.space(id)
 	if err != nil {

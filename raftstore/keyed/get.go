@@ -4,11 +4,11 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Get looks up keys of one state in a version, 0 being the live state, and appends one row for each key to dst, in order, up to
-// dst.MaxBytes. keyGroup is ByHash, or the key group of a co-partitioned space. Values are copied. On an error dst is as before.
-// Errors: ErrUnknownSpace, ErrUnknownVersion, ErrUnknownState, ErrMalformed, ErrKeyTooLarge.
+// Get looks up keys of one state in the given version. Version 0 is the live state. Get appends one row for each key to dst, in
+// order, up to dst.MaxBytes. keyGroup is ByHash, or the key group of a co-partitioned space. Values are copied. After an error, dst
+// is unchanged. Errors: ErrUnknownSpace, ErrUnknownVersion, ErrUnknownState, ErrMalformed, ErrKeyTooLarge.
 //
-// Live reads may run concurrently with each other, not with the writer.
+// Reads of the live state may run concurrently with each other, but not with the writer.
 func (s *Store) Get(id, version uint64, stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values) error {
 	sp, err := s.space(id)
 	if err != nil {
@@ -21,7 +21,7 @@ func (s *Store) Get(id, version uint64, stateID uint32, keyGroup int64, keyLengt
 	return getColumns(&sp.cfg, states, stateID, keyGroup, keyLengths, keys, dst)
 }
 
-// getColumns is Get on given contents.
+// getColumns implements Get on the given states.
 func getColumns(cfg *keyedstate.SpaceConfig, states []stateData, stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values) error {
 	si, err := cfg.StateIndex(stateID)
 	if err != nil {
@@ -43,8 +43,8 @@ func getColumns(cfg *keyedstate.SpaceConfig, states []stateData, stateID uint32,
 	return nil
 }
 
-// getBatch looks up at most warmBatch keys and returns the remaining keys. The result more is false once dst is full. The parameter
-// from is the offset at which the values of this Get begin.
+// getBatch looks up at most warmBatch keys and returns the remaining keys. The result `more` is false once dst is full. `from` is
+// the offset at which the values of this Get begin.
 func getBatch(cfg *keyedstate.SpaceConfig, si int, d *stateData, named int, lengths []uint32, keys []byte, dst *keyedstate.Values, from int) (rest []byte, more bool, err error) {
 	var hashes [warmBatch]uint64
 	rest = keys

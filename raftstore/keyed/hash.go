@@ -9,11 +9,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Hash returns a digest of the contents: configurations, live entries, frozen
-// versions and byte accounts. It does not depend on the history, on the
-// layout of tables or on whether the contents came by log or by snapshot. It
-// reads every entry once. It finds replicas that differ; it is no protection
-// against forgery.
+// Hash returns a digest of the contents: configurations, live entries, frozen versions and byte totals. It does not depend on the
+// history, on the layout of tables or on whether the contents came by log or by snapshot. It reads every entry once. It detects
+// replicas that differ, but does not protect against forgery.
 func (s *Store) Hash() uint64 {
 	spaces := make([]viewSpace, 0, len(s.spaces))
 	for _, id := range slices.Sorted(maps.Keys(s.spaces)) {
@@ -22,7 +20,7 @@ func (s *Store) Hash() uint64 {
 	return hashSpaces(spaces)
 }
 
-// Hash returns what Store.Hash returned at Capture.
+// Hash returns the value that Store.Hash had when the View was captured.
 func (v *View) Hash() uint64 { return hashSpaces(v.spaces) }
 
 func hashSpaces(spaces []viewSpace) uint64 {
@@ -35,10 +33,10 @@ func hashSpaces(spaces []viewSpace) uint64 {
 	return h.digest.Sum64()
 }
 
-// hasher runs over the contents in a fixed order.
+// `hasher` hashes a Store's contents in a fixed order.
 type hasher struct {
 	digest xxhash.Digest
-	tables map[*table]uint64 // shared tables are read once
+	tables map[*table]uint64 // caches each table's hash, so that a shared table is read only once
 }
 
 func (h *hasher) num(values ...uint64) {
@@ -88,7 +86,7 @@ func (h *hasher) state(d *stateData) {
 	}
 }
 
-// sum adds up a hash of every entry, so that the order does not matter.
+// `sum` adds up the hashes of all entries, so that their order does not matter.
 func (t *table) sum() uint64 {
 	total := uint64(0)
 	t.each(func(_ uint32, key, value []byte) bool {
@@ -98,9 +96,8 @@ func (t *table) sum() uint64 {
 	return total
 }
 
-// mix returns the finalizer of splitmix64 (Steele, Lea, Flood 2014): a bijection
-// in which each bit of x reaches every bit of the result, so that sums of
-// hashes of keys do not cancel sums of hashes of values.
+// `mix` applies the finalizer of splitmix64 (Steele, Lea, Flood 2014) to x. It is a bijection in which each bit of x affects every
+// bit of the result. This keeps the sums of key hashes from cancelling the sums of value hashes.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

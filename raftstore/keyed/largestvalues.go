@@ -31,7 +31,8 @@ func (s *Store) LiveBytes(id uint64, stateID uint32, nowMs int64) (bytes, entrie
 	return bytes, entries, nil
 }
 
-// Largest returns the key that takes most space in a state, counting the rows of its list or map, and its size.
+// Largest returns the key that takes the most space in a state, and the size of that space. The rows of a divided list or map count
+// towards its key.
 func (s *Store) Largest(id uint64, stateID uint32) (key []byte, bytes int64) {
 	sp, err := s.space(id)
 	if err != nil {

@@ -4,12 +4,13 @@ import "slices"
 
 // The sizes of the building blocks of tables and directories, in bytes.
 const (
-	wordBytes   = 8  // a slot, and a pointer to a table
+	wordBytes   = 8  // the size of a slot, and of a pointer to a table
 	headerBytes = 88 // the fields of a table
 )
 
 // MemoryBytes returns the memory that the tables and directories of all spaces take, live and frozen, in bytes. A table that
-// several images share counts once. It takes O(images x key groups) time and depends on history, so Apply must not read it.
+// several images share counts once. The call takes O(images x key groups) time and its result depends on history, so Apply must not
+// use it.
 func (s *Store) MemoryBytes() (bytes int64) {
 	for _, sp := range s.spaces {
 		bytes += sp.memoryBytes()
@@ -17,8 +18,8 @@ func (s *Store) MemoryBytes() (bytes int64) {
 	return bytes
 }
 
-// MemoryOf is like MemoryBytes for the given spaces. It includes room for one more copy of their live tables, which a few changes
-// create after a checkpoint or a Raft snapshot. An unknown space counts as 0.
+// MemoryOf is like MemoryBytes for the given spaces. It includes room for one more copy of their live tables, because after a
+// checkpoint or a Raft snapshot, just a few changes can cause all of those tables to be copied. An unknown space counts as 0.
 func (s *Store) MemoryOf(ids []uint64) (bytes int64) {
 	for _, id := range ids {
 		if sp := s.spaces[id]; sp != nil {

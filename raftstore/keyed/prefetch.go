@@ -3,12 +3,12 @@ package keyed
 import "github.com/holdfast-io/holdfast/keyedstate"
 
 // A lookup in a state that exceeds the processor's caches needs two dependent memory accesses, to the slot and to the entry, and
-// each op would wait for both. warm makes these accesses for a whole batch first, independently of each other, so that the
-// processor overlaps them. DESIGN.md gives the gain; a small state loses nothing.
+// each op would wait for both. `warm` makes these accesses for a whole batch first, independently of each other, so that the
+// processor overlaps them. DESIGN.md reports the speedup; a small state loses nothing.
 const warmBatch = 32
 
-// warm touches the slots and entries of up to warmBatch keys, given by their hashes: all
-// slots where a search begins, and then the entry of the first slot that has the hash. The result means nothing; it keeps the loads from being
+// `warm` prefetches the slots and entries of up to warmBatch keys, given their hashes. It first reads the slot at which each search
+// begins, and then the entry of the first slot with a matching hash. The result is meaningless; it only keeps the loads from being
 // optimized away.
 func (d *stateData) warm(cfg *keyedstate.SpaceConfig, named int, hashes []uint64) (sink byte) {
 	if d.groups == nil {

@@ -8,11 +8,9 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Read builds a Store from what View.Write wrote. It reads up to the end
-// record and not a byte further, in small pieces: hand it a buffered reader.
-// Shared tables are shared again. Everything is checked; garbage is an error,
-// never a panic, and takes memory in proportion to the input. Errors:
-// ErrCorruptSnapshot, and those of r.
+// Read builds a Store from the output of View.Write. It reads exactly up to the end record, in small pieces, so r should be
+// buffered. Tables that were shared are shared again. All input is validated: corrupt input causes an error, never a panic, and
+// uses memory only in proportion to its size. Errors: ErrCorruptSnapshot, and the errors of r.
 func Read(r io.Reader) (*Store, error) {
 	rr := &recordReader{r: r, sum: xxhash.New()}
 	if err := readHeader(rr); err != nil {
@@ -52,11 +50,11 @@ func readHeader(rr *recordReader) error {
 	return nil
 }
 
-// restorer collects spaces record by record. It builds directories only after the checksum has been verified, because they are much
-// larger than the records that describe them.
+// `restorer` collects spaces record by record. It builds directories only after the checksum has been verified, because they are
+// much larger than the records that describe them.
 type restorer struct {
 	spaces []*restoredSpace
-	open   *openTable // the table that entries records belong to
+	open   *openTable // the table to which the next `entries` records belong
 }
 
 type restoredSpace struct {
@@ -72,7 +70,7 @@ type restoredImage struct {
 	places  []placed // ascending
 }
 
-// placed is a table with its place: indices of state and key group.
+// `placed` is a table together with its position: the indexes of its state and key group.
 type placed struct {
 	state, group int
 	table        *table
@@ -90,7 +88,7 @@ const (
 	ownEpoch    = 1
 )
 
-// record processes one record.
+// `record` processes one record.
 func (re *restorer) record(typ byte, p *payload) error {
 	if typ == recordEntries {
 		return re.entries(p)
@@ -149,7 +147,7 @@ func (re *restorer) space(p *payload) error {
 	return nil
 }
 
-// last returns the space that records belong to, nil before the first.
+// `last` returns the space that is currently being read, or nil before the first space.
 func (re *restorer) last() *restoredSpace {
 	if len(re.spaces) == 0 {
 		return nil
@@ -170,7 +168,7 @@ func (re *restorer) image(p *payload) error {
 	return nil
 }
 
-// finish builds the Store from the collected records.
+// `finish` builds the Store from the collected records.
 func (re *restorer) finish() (*Store, error) {
 	if err := re.closeTable(); err != nil {
 		return nil, err
@@ -191,7 +189,7 @@ func (re *restorer) finish() (*Store, error) {
 	return s, nil
 }
 
-// directory builds the states of an image, with their totals.
+// `directory` builds the states of an image, with their totals.
 func (sp *restoredSpace) directory(im *restoredImage) []stateData {
 	states := make([]stateData, len(sp.cfg.States))
 	for _, pl := range im.places {

@@ -4,7 +4,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// place reads a table's state and key group, and appends that place to the open image. Places must be in order.
+// `place` reads a table's state and key group, and appends that position to the image being read. Positions must arrive in order.
 func (re *restorer) place(p *payload) (*restoredSpace, *placed, error) {
 	sp := re.last()
 	if sp == nil || len(sp.images) == 0 {
@@ -27,7 +27,7 @@ func (re *restorer) place(p *payload) (*restoredSpace, *placed, error) {
 	return sp, &im.places[len(im.places)-1], nil
 }
 
-// table opens a new table.
+// `table` starts a new table from a table record.
 func (re *restorer) table(p *payload) error {
 	sp, pl, err := re.place(p)
 	if err != nil {
@@ -65,7 +65,7 @@ func newTableFor(epoch, entries, bytes uint64) *table {
 	return t
 }
 
-// ref reuses a table that an earlier image has at the same place.
+// `ref` reuses the table that an earlier image holds for the same state and key group.
 func (re *restorer) ref(p *payload) error {
 	sp, pl, err := re.place(p)
 	if err != nil {
@@ -84,7 +84,7 @@ func (re *restorer) ref(p *payload) error {
 	return nil
 }
 
-// entries adds a chunk of entries to the open table.
+// `entries` adds a chunk of entries to the open table.
 func (re *restorer) entries(p *payload) error {
 	if re.open == nil {
 		return wrapf(ErrCorruptSnapshot, "entries come before any table")
@@ -103,7 +103,7 @@ func (re *restorer) entries(p *payload) error {
 	return nil
 }
 
-// insert adds an entry that the configuration allows and that is new.
+// `insert` adds an entry, after checking that the configuration allows it and that its key is new.
 func (o *openTable) insert(cfg *keyedstate.SpaceConfig, key, value []byte) error {
 	if !cfg.KeyFits(key) || len(value) > int(cfg.MaxValueBytes) {
 		return wrapf(ErrCorruptSnapshot, "an entry with a key of %d bytes and a value of %d bytes is too large", len(key), len(value))
@@ -128,7 +128,7 @@ func (o *openTable) insert(cfg *keyedstate.SpaceConfig, key, value []byte) error
 	return nil
 }
 
-// closeTable checks the totals of the open table, if any.
+// closeTable checks the totals of the open table, if a table is open.
 func (re *restorer) closeTable() error {
 	o := re.open
 	re.open = nil

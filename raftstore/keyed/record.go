@@ -11,15 +11,15 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Records of a snapshot: type (1 byte), payload length (uint32), payload. All
-// numbers are little endian. DESIGN.md has the payloads.
+// A snapshot consists of records. Each has a type (1 byte), a payload length (uint32) and a payload. All numbers are little endian.
+// DESIGN.md describes the payloads.
 const (
 	recordHeader  byte = 1 // magic, format
 	recordSpace   byte = 2 // id and configuration
-	recordImage   byte = 3 // version; its tables follow
-	recordTable   byte = 4 // place and totals; its entries follow
+	recordImage   byte = 3 // holds a version; the version's tables follow
+	recordTable   byte = 4 // holds a table's position and totals; its entries follow
 	recordEntries byte = 5
-	recordRef     byte = 6 // place of an earlier table of this space
+	recordRef     byte = 6 // holds the position of an earlier table of this space
 	recordEnd     byte = 7 // checksum
 )
 
@@ -28,7 +28,7 @@ const (
 	snapshotFormat = 1
 
 	recordHead = 5
-	// chunkBytes is the size at which an entries record is closed and the buffer is written.
+	// chunkBytes is the size at which an `entries` record is closed and the buffer is written.
 	chunkBytes = 64 << 10
 	maxPayload = chunkBytes + keyedstate.MaxKeyBytes + keyedstate.MaxValueBytes + 1<<10
 )
@@ -56,7 +56,7 @@ func (w *recordWriter) u8(v byte)    { w.buf = append(w.buf, v) }
 func (w *recordWriter) u32(v uint32) { w.buf = binary.LittleEndian.AppendUint32(w.buf, v) }
 func (w *recordWriter) u64(v uint64) { w.buf = binary.LittleEndian.AppendUint64(w.buf, v) }
 
-// full reports whether the open record should be closed.
+// `full` reports whether the open record should be closed.
 func (w *recordWriter) full() bool { return len(w.buf)-w.start >= chunkBytes }
 
 func (w *recordWriter) end() {
@@ -74,7 +74,7 @@ func (w *recordWriter) flush() {
 	w.buf = w.buf[:0]
 }
 
-// close writes the end record: a checksum over every byte before it.
+// `close` writes the end record, which holds a checksum over every byte before it.
 func (w *recordWriter) close() error {
 	w.flush()
 	sum := w.sum.Sum64()
@@ -89,12 +89,12 @@ func (w *recordWriter) close() error {
 type recordReader struct {
 	r   io.Reader
 	buf []byte
-	sum *xxhash.Digest // over the records before the last one read
-	// head of the last record, not yet in sum.
+	sum *xxhash.Digest // the checksum of all records before the most recently read one
+	// `head` holds the header of the most recently read record, which is not yet included in `sum`.
 	head [recordHead]byte
 }
 
-// next returns the next record. The payload is valid until the next call.
+// `next` returns the next record. The payload is valid until the next call.
 func (r *recordReader) next() (typ byte, payload []byte, err error) {
 	if len(r.buf) > 0 || r.head[0] != 0 {
 		_, _ = r.sum.Write(r.head[:])
@@ -133,13 +133,13 @@ func (r *recordReader) fill(b []byte) error {
 	return nil
 }
 
-// payload takes a record apart. Reading past the end sets the field short and yields zeros.
+// `payload` decodes the fields of a record. Reading past the end sets the field `short` and yields zeros.
 type payload struct {
 	b     []byte
 	short bool
 }
 
-// bytes returns the next n bytes, in place, or nil if there are fewer.
+// `bytes` returns the next n bytes without copying them, or nil if fewer remain.
 func (p *payload) bytes(n uint32) []byte {
 	if uint64(n) > uint64(len(p.b)) {
 		p.b, p.short = nil, true
@@ -171,5 +171,5 @@ func (p *payload) u64() uint64 {
 	return 0
 }
 
-// done reports whether the payload was read exactly.
+// `done` reports whether the payload was read to its end and no further.
 func (p *payload) done() bool { return !p.short && len(p.b) == 0 }

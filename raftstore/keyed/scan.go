@@ -7,17 +7,16 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// MaxScanRows is the largest number of entries in a Page, whatever the limit
-// asked for.
+// MaxScanRows is the largest number of entries in a Page, regardless of the requested limit.
 const MaxScanRows = 1 << 16
 
-// Scan returns the entries of a state that follow a cursor, ordered by key group and key. Version 0 is the live state. A page has
-// at most limit entries and maxBytes bytes of keys and values, but at least one entry. The cursor next continues after the last
-// entry, and the result done means that there are no more entries. A key that exists throughout a sequence of pages appears exactly
-// once, whatever is written between the pages. A page visits every entry of each key group that it touches. Errors:
+// Scan returns the entries of a state that follow a cursor, ordered by key group and key. Version 0 is the live state. A page holds
+// at most `limit` entries and maxBytes bytes of keys and values, but at least one entry. The cursor `next` continues after the last
+// entry, and the result `done` means that there are no more entries. A key that exists throughout a sequence of pages appears
+// exactly once, whatever is written between the pages. A page visits every entry of each key group that it touches. Errors:
 // ErrUnknownSpace, ErrUnknownVersion, ErrUnknownState, ErrMalformed for a limit below 1.
 //
-// Live reads may run concurrently with each other, not with the writer.
+// Reads of the live state may run concurrently with each other, but not with the writer.
 func (s *Store) Scan(id, version uint64, stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
 	sp, err := s.space(id)
 	if err != nil {
@@ -30,7 +29,7 @@ func (s *Store) Scan(id, version uint64, stateID uint32, after keyedstate.Cursor
 	return scanPage(&sp.cfg, states, stateID, after, limit, maxBytes)
 }
 
-// scanPage is Scan on given contents.
+// scanPage implements Scan on the given states.
 func scanPage(cfg *keyedstate.SpaceConfig, states []stateData, stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
 	si, err := cfg.StateIndex(stateID)
 	if err != nil {
@@ -60,8 +59,8 @@ func scanPage(cfg *keyedstate.SpaceConfig, states []stateData, stateID uint32, a
 	return page, keyedstate.Cursor{KeyGroup: cfg.End}, true, nil
 }
 
-// smallestKeys returns the offsets of the n smallest keys above the key low, or of all keys if fromStart, sorted. It holds 2n
-// offsets at most.
+// smallestKeys returns the offsets of the n smallest keys that are greater than `low`, in key order. If fromStart is set, `low` is
+// ignored. At most 2n offsets are held in memory.
 func smallestKeys(t *table, fromStart bool, low []byte, n int) []uint32 {
 	var picked []uint32
 	byKey := func(a, b uint32) int { return bytes.Compare(t.key(a), t.key(b)) }
@@ -69,7 +68,7 @@ func smallestKeys(t *table, fromStart bool, low []byte, n int) []uint32 {
 		slices.SortFunc(picked, byKey)
 		picked = picked[:min(n, len(picked))]
 	}
-	var top []byte // once n keys are known, the largest that can still matter
+	var top []byte // once n keys are known, the largest key that can still be in the result
 	t.each(func(off uint32, key, _ []byte) bool {
 		if !fromStart && bytes.Compare(key, low) <= 0 || top != nil && bytes.Compare(key, top) >= 0 {
 			return true

@@ -12,15 +12,14 @@ import (
 type space struct {
 	cfg  keyedstate.SpaceConfig // normalized
 	live []stateData            // by index in cfg.States
-	// versions, ascending. An element is never changed, and neither is a
-	// table that it refers to.
+	// `versions` holds the frozen versions in ascending order. Neither an element nor any table that it refers to is ever changed.
 	versions []image
-	// epoch rises whenever the live tables become shared with something
-	// immutable. A live table of an older epoch is cloned before a write.
+	// `epoch` increases whenever the live tables become shared with something immutable. A live table of an older epoch is cloned
+	// before a write.
 	epoch uint64
 	clean cleaner
 
-	// timers caches the next timers of each state that was queried, by state id. The mutex is needed because readers may query
+	// `timers` caches the next timers of each state that was queried, by state id. The mutex is needed because readers may query
 	// concurrently.
 	timersMu sync.Mutex
 	timers   map[uint32]*timers.Index
@@ -28,23 +27,21 @@ type space struct {
 
 // stateData holds one state: a table for each key group, and the totals of those tables.
 type stateData struct {
-	groups  []*table // by key group - Start; nil, or nil elements, are empty
-	bytes   int64    // keys + values of live entries
+	groups  []*table // indexed by key group - Start; a nil slice or element means empty
+	bytes   int64    // the total size of the live entries' keys and values
 	entries int64
-	// The field rows is set if the state has had rows of divided lists or maps since it, or this copy of it, was created. Otherwise
-	// there is no need to look for them.
+	// `rows` is set if the state has held rows of divided lists or maps since this copy of the state was created. If it is not set,
+	// there is no need to look for rows.
 	rows bool
 }
 
-// image is the contents of a space: a frozen version, or in a View the live
-// state as version 0.
+// `image` holds the contents of a space: either a frozen version or, in a View, the live state as version 0.
 type image struct {
 	version uint64
 	states  []stateData
 }
 
-// table returns the table of a key group, nil if empty. i is relative to
-// Start.
+// `table` returns the table of key group i, relative to Start, or nil if that group is empty.
 func (d *stateData) table(i int) *table {
 	if d.groups == nil {
 		return nil
@@ -52,8 +49,7 @@ func (d *stateData) table(i int) *table {
 	return d.groups[i]
 }
 
-// writable returns the table of a key group for a change: created, or cloned
-// if it is shared.
+// `writable` returns the table of key group i, ready to be changed. It creates a missing table, and clones a shared one.
 func (sp *space) writable(d *stateData, i int) *table {
 	if d.groups == nil {
 		d.groups = make([]*table, sp.cfg.End-sp.cfg.Start)
@@ -70,7 +66,7 @@ func (sp *space) writable(d *stateData, i int) *table {
 	return t
 }
 
-// share returns a copy of the states with new directories that point to the same tables. The caller must raise the epoch of the
+// `share` returns a copy of the states with new directories that point to the same tables. The caller must raise the epoch of the
 // side that keeps writing.
 func share(states []stateData) []stateData {
 	out := slices.Clone(states)
@@ -80,7 +76,7 @@ func share(states []stateData) []stateData {
 	return out
 }
 
-// find returns the position of a version, or where it would go.
+// `find` returns the position of the given version, or the position at which it would be inserted.
 func (sp *space) find(version uint64) (int, bool) {
 	return slices.BinarySearchFunc(sp.versions, version, func(im image, v uint64) int {
 		if im.version < v {
@@ -93,7 +89,7 @@ func (sp *space) find(version uint64) (int, bool) {
 	})
 }
 
-// states returns the contents of a version, 0 being the live state.
+// `states` returns the contents of the given version. Version 0 is the live state.
 func (sp *space) states(version uint64) ([]stateData, error) {
 	if version == 0 {
 		return sp.live, nil
@@ -105,6 +101,6 @@ func (sp *space) states(version uint64) ([]stateData, error) {
 	return sp.versions[i].states, nil
 }
 
-// isShared reports whether a version or a View may refer to a live table: then the
-// writer copies it first (invariant 8).
+// isShared reports whether a version or a View may refer to the live table t. If so, the writer must copy t before changing it
+// (invariant 8).
 func isShared(t *table, epoch uint64) bool { return t.epoch != epoch }

@@ -2,8 +2,7 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// Store is the keyed state of all subtasks of one replica. See the package
-// comment for who may call what at the same time.
+// Store is the keyed state of all subtasks of one replica. See the package comment for the concurrency rules.
 type Store struct {
 	spaces map[uint64]*space
 	epoch  uint64 // last epoch handed out; see space.epoch
@@ -19,7 +18,7 @@ func (s *Store) nextEpoch() uint64 {
 	return s.epoch
 }
 
-// Create makes the empty space of a subtask. Errors: ErrSpaceExists, ErrMalformed for an invalid configuration.
+// Create creates an empty space for a subtask. Errors: ErrSpaceExists, ErrMalformed for an invalid configuration.
 func (s *Store) Create(id uint64, cfg keyedstate.SpaceConfig) error {
 	if s.Has(id) {
 		return wrapf(ErrSpaceExists, "%d", id)
@@ -32,7 +31,7 @@ func (s *Store) Create(id uint64, cfg keyedstate.SpaceConfig) error {
 	return nil
 }
 
-// Drop removes a space with its versions. An unknown id is no error.
+// Drop removes a space with its versions. An unknown id is not an error.
 func (s *Store) Drop(id uint64) { delete(s.spaces, id) }
 
 // Has reports whether a space exists.
@@ -41,8 +40,8 @@ func (s *Store) Has(id uint64) bool {
 	return ok
 }
 
-// Bytes returns the size of the keys and values of a state's live entries, and their number. Errors: ErrUnknownSpace,
-// ErrUnknownState.
+// Bytes returns the total size of the keys and values of a state's live entries, and the number of those entries. Errors:
+// ErrUnknownSpace, ErrUnknownState.
 func (s *Store) Bytes(id uint64, stateID uint32) (bytes, entries int64, err error) {
 	sp, err := s.space(id)
 	if err != nil {

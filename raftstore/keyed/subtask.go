@@ -10,7 +10,8 @@ type Subtask struct {
 	version uint64
 }
 
-// Subtask finds the state of a subtask in a version, 0 being the live one, with its configuration. Errors: ErrUnknownSpace.
+// Subtask returns a subtask's state in the given version, and the subtask's configuration. Version 0 is the live state. Errors:
+// ErrUnknownSpace.
 func (s *Store) Subtask(id, version uint64) (Subtask, *keyedstate.SpaceConfig, error) {
 	sp, err := s.space(id)
 	if err != nil {
@@ -19,7 +20,7 @@ func (s *Store) Subtask(id, version uint64) (Subtask, *keyedstate.SpaceConfig, e
 	return Subtask{s, id, version}, &sp.cfg, nil
 }
 
-// MayHaveRows reports whether there may be rows of divided lists or maps in a state, by its index in the configuration.
+// MayHaveRows reports whether a state may contain rows of divided lists or maps. `state` is the state's index in the configuration.
 func (t Subtask) MayHaveRows(state int) bool {
 	sp, err := t.store.space(t.id)
 	if err != nil {
@@ -34,7 +35,7 @@ func (t Subtask) Apply(sections []keyedstate.Section, nowMs int64) error {
 	return t.store.Apply(t.id, sections, nowMs)
 }
 
-// Get is like Store.Get at the time nowMs. With 0 it also returns expired entries.
+// Get is like Store.Get, but checks TTLs against nowMs. If nowMs is 0, Get also returns expired entries.
 func (t Subtask) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error {
 	dst.NowMs = nowMs
 	return t.store.Get(t.id, t.version, stateID, keyGroup, keyLengths, keys, dst)

@@ -23,32 +23,31 @@ const (
 	maxTableBytes = 512 << 20
 )
 
-// A table holds the entries of one state in one key group, without a pointer for each key. slots is an open-addressing index with
+// A table holds the entries of one state in one key group, without a pointer for each key. `slots` is an open-addressing index with
 // linear probing over the entries in one arena. A slot is 0, or hash<<32 | offset+1 with the low 32 bits of the key's hash. A probe
 // therefore touches the arena only if the hashes match, and growing the index reads no key.
 type table struct {
-	// epoch is the space's epoch at the time when the space became the table's only owner. The table may be changed only while it
-	// equals space.epoch.
+	// `epoch` is the space's epoch at the time when the space became the table's only owner. The table may be changed only while
+	// this value equals space.epoch.
 	epoch   uint64
 	slots   keyedstate.Index
 	arena   []byte
 	entries int   // live
-	bytes   int64 // keys + values of live entries
+	bytes   int64 // the total size of the live entries' keys and values
 	garbage int   // arena bytes of dead entries
-	rows    bool  // the table has had a row of a divided list or map
+	rows    bool  // set if the table has ever held a row of a divided list or map
 }
 
 func newTable(epoch uint64) *table {
 	return &table{epoch: epoch, slots: make(keyedstate.Index, keyedstate.MinIndex)}
 }
 
-// clone returns a copy that belongs to epoch.
+// `clone` returns a copy of the table that belongs to the given epoch.
 func (t *table) clone(epoch uint64) *table {
 	c := *t
 	c.epoch = epoch
 	c.slots = slices.Clone(t.slots)
-	// Some of the spare capacity comes along, so that the next new entry does
-	// not copy the arena a second time.
+	// The clone keeps some of the spare capacity, so that the next new entry does not copy the arena a second time.
 	spare := t.arena[:min(cap(t.arena), len(t.arena)+len(t.arena)/8+64)]
 	c.arena = append([]byte(nil), spare...)[:len(t.arena)]
 	return &c
@@ -57,8 +56,8 @@ func (t *table) clone(epoch uint64) *table {
 // logicalBytes returns the size that maxTableBytes limits.
 func (t *table) logicalBytes() int64 { return t.bytes + int64(t.entries)*entryHeader }
 
-// find returns the slot of a key and the entry's offset, or the free slot
-// where it would go. hash is the low half of the key's hash.
+// `find` returns the slot of `key` and the offset of its entry. If the key is absent, it returns the free slot where the key would
+// go. `hash` is the low half of the key's hash.
 func (t *table) find(hash uint32, key []byte) (slot, off uint32, ok bool) {
 	slots, mask := t.slots, uint32(len(t.slots)-1)
 	for i := hash & mask; ; i = (i + 1) & mask {
@@ -75,20 +74,20 @@ func (t *table) find(hash uint32, key []byte) (slot, off uint32, ok bool) {
 	}
 }
 
-// key returns the key of a live entry, in place.
+// `key` returns the key of a live entry, without copying it.
 func (t *table) key(off uint32) []byte {
 	e := t.arena[off:]
 	return e[entryHeader : entryHeader+binary.LittleEndian.Uint32(e)]
 }
 
-// value returns the value of a live entry, in place.
+// `value` returns the value of a live entry, without copying it.
 func (t *table) value(off uint32) []byte {
 	e := t.arena[off:]
 	from := entryHeader + binary.LittleEndian.Uint32(e)
 	return e[from : from+binary.LittleEndian.Uint32(e[valueLenAt:])]
 }
 
-// get returns the value of a key, in place. A nil table is empty.
+// `get` returns the value of a key, without copying it. A nil table is empty.
 func (t *table) get(hash uint32, key []byte) ([]byte, bool) {
 	if t == nil {
 		return nil, false
@@ -100,7 +99,7 @@ func (t *table) get(hash uint32, key []byte) ([]byte, bool) {
 	return t.value(off), true
 }
 
-// put sets a key's value.
+// `put` sets a key's value.
 func (t *table) put(hash uint32, key, value []byte) {
 	slot, off, ok := t.find(hash, key)
 	if ok {
@@ -110,8 +109,7 @@ func (t *table) put(hash uint32, key, value []byte) {
 	t.insert(slot, hash, key, value)
 }
 
-// add combines the value of a key with an operand of 8 bytes; an absent key
-// takes the operand.
+// `add` combines the value of a key with an 8-byte operand. If the key is absent, the operand becomes its value.
 func (t *table) add(typ keyedstate.Type, op keyedstate.Op, hash uint32, key, operand []byte) {
 	slot, off, ok := t.find(hash, key)
 	if ok {
@@ -121,7 +119,7 @@ func (t *table) add(typ keyedstate.Type, op keyedstate.Op, hash uint32, key, ope
 	t.insert(slot, hash, key, operand)
 }
 
-// insert adds an absent key at the free slot that find returned.
+// `insert` adds an absent key at the free slot that `find` returned.
 func (t *table) insert(slot, hash uint32, key, value []byte) {
 	off := t.appendEntry(key, value, len(value))
 	t.slots[slot] = uint64(hash)<<32 | uint64(off+1)
@@ -133,7 +131,7 @@ func (t *table) insert(slot, hash uint32, key, value []byte) {
 	}
 }
 
-// update replaces the value of a live entry. It writes in place if the new value fits and wastes no more than its own size, and
+// `update` replaces the value of a live entry. It writes in place if the new value fits and wastes no more than its own size, and
 // otherwise it appends a new entry.
 func (t *table) update(slot, off uint32, value []byte) {
 	e := t.arena[off:]
@@ -156,7 +154,7 @@ func (t *table) update(slot, off uint32, value []byte) {
 	t.maybeCompact()
 }
 
-// extend appends tail to the value of an existing key.
+// `extend` appends `tail` to the value of an existing key.
 func (t *table) extend(hash uint32, key, tail []byte) {
 	slot, off, ok := t.find(hash, key)
 	if !ok {
@@ -181,7 +179,7 @@ func (t *table) extend(hash uint32, key, tail []byte) {
 	}
 }
 
-// full reports whether the table is above what it may hold. A nil table is empty.
+// `full` reports whether the table exceeds maxTableBytes. A nil table is empty.
 func (t *table) full() bool { return t != nil && t.logicalBytes() > maxTableBytes }
 
 // valueRoom returns the largest capacity that a value of n bytes may occupy.

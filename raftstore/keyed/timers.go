@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate/timers"
 )
 
-// Due finds the timers of a live state that are due. It is a read.
+// Due returns the due timers of a live state. It counts as a read under the Store's concurrency rules.
 func (t Subtask) Due(stateID uint32, q timers.Query) (*timers.Due, error) {
 	sp, err := t.store.space(t.id)
 	if err != nil {

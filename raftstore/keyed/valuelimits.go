@@ -36,8 +36,8 @@ func (f *flush) valuesFit(sp *space, sections []keyedstate.Section) bool {
 	return true
 }
 
-// combine applies one checked op to a state that is not plain. Errors: ErrValueTooLarge. ErrMalformed is impossible, since a state
-// holds only checked values.
+// `combine` applies one validated op to a list, a map or a state with a TTL. Errors: ErrValueTooLarge. ErrMalformed is impossible,
+// since a state holds only checked values.
 func (f *flush) combine(sp *space, d *stateData, group int, cfg *keyedstate.StateConfig, op keyedstate.Op, hash uint32, key, operand []byte) error {
 	if op == keyedstate.OpDelete {
 		sp.remove(d, group, hash, key)
@@ -67,7 +67,7 @@ func (f *flush) combine(sp *space, d *stateData, group int, cfg *keyedstate.Stat
 	return nil
 }
 
-// extend appends the content of scratch to the value of a key.
+// `extend` appends the content of f.scratch to the value of a key.
 func (f *flush) extend(sp *space, d *stateData, group int, cfg *keyedstate.StateConfig, hash uint32, key, old []byte) error {
 	if size := len(old) + len(f.scratch); size > int(sp.cfg.MaxValueBytes) {
 		return valueTooLarge(cfg, key, size, sp.cfg.MaxValueBytes)

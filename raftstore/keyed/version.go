@@ -6,10 +6,9 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Freeze keeps the live state of a space as a version, which must be above 0
-// and not yet frozen. It takes O(key groups) time; the first later write to
-// each table copies it. Errors: ErrUnknownSpace, ErrVersionExists,
-// ErrMalformed for version 0.
+// Freeze keeps the live state of a space under the given version number, which must be above 0 and not yet frozen. It takes O(key
+// groups) time; the first later write to each table copies it. Errors: ErrUnknownSpace, ErrVersionExists, ErrMalformed for version
+// 0.
 func (s *Store) Freeze(id, version uint64) error {
 	sp, err := s.space(id)
 	if err != nil {
@@ -27,8 +26,8 @@ func (s *Store) Freeze(id, version uint64) error {
 	return nil
 }
 
-// DropVersion forgets a frozen version. An unknown version is no error, so
-// that a command may be applied twice. Errors: ErrUnknownSpace.
+// DropVersion forgets a frozen version. An unknown version is not an error, so that a command may be applied twice. Errors:
+// ErrUnknownSpace.
 func (s *Store) DropVersion(id, version uint64) error {
 	sp, err := s.space(id)
 	if err != nil {
@@ -44,9 +43,8 @@ func (s *Store) DropVersion(id, version uint64) error {
 	return nil
 }
 
-// Restore makes a frozen version the live state, 0 being the empty one, by
-// reference: it takes O(key groups) time, and the version stays. Errors:
-// ErrUnknownSpace, ErrUnknownVersion.
+// Restore replaces the live state with a frozen version, or with empty state if `version` is 0. It shares the version's tables
+// instead of copying them, so it takes O(key groups) time. The frozen version remains. Errors: ErrUnknownSpace, ErrUnknownVersion.
 func (s *Store) Restore(id, version uint64) error {
 	sp, err := s.space(id)
 	if err != nil {
@@ -60,8 +58,8 @@ func (s *Store) Restore(id, version uint64) error {
 		}
 		live = share(frozen)
 	}
-	// No new epoch: Freeze took one, so every table of a version is older than
-	// the space and will be cloned.
+	// No new epoch is needed. Freeze already started one, so every table of a version is older than the space, and will be cloned
+	// before a write.
 	sp.live, sp.timers = live, nil
 	return nil
 }

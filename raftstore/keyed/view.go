@@ -33,16 +33,15 @@ func (s *Store) Capture() *View {
 	return v
 }
 
-// view returns a picture of the space with the given live contents.
+// `view` returns an immutable view of the space with the given live contents.
 func (sp *space) view(id uint64, live []stateData) viewSpace {
 	images := make([]image, 0, 1+len(sp.versions))
 	images = append(append(images, image{0, live}), sp.versions...)
 	return viewSpace{id: id, cfg: sp.cfg, images: images, clean: sp.clean}
 }
 
-// Frozen returns a state of a space as it was at Capture, version 0 being the
-// live one. It may be used after Release. Errors: ErrUnknownSpace,
-// ErrUnknownVersion, ErrReleased.
+// Frozen returns the given version of a space as it was at Capture. Version 0 is the live state. The result may be used after
+// Release. Errors: ErrUnknownSpace, ErrUnknownVersion, ErrReleased.
 func (v *View) Frozen(id, version uint64) (*Frozen, error) {
 	if v.released {
 		return nil, ErrReleased

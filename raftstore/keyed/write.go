@@ -31,7 +31,7 @@ func (v *View) Write(w io.Writer) error {
 
 func (sp *viewSpace) write(w *recordWriter) {
 	sp.writeConfig(w)
-	numbers := make(map[*table]uint32) // of the tables written, from 0
+	numbers := make(map[*table]uint32) // numbers the tables that have been written, from 0
 	for _, im := range sp.images {
 		w.begin(recordImage)
 		w.u64(im.version)
@@ -96,7 +96,7 @@ func (sp *viewSpace) writeState(w *recordWriter, si int, d *stateData, numbers m
 	}
 }
 
-// write streams the entries in the order of the arena.
+// `write` streams the table's entries in arena order.
 func (t *table) write(w *recordWriter) {
 	w.begin(recordEntries)
 	t.each(func(_ uint32, key, value []byte) bool {

@@ -25,7 +25,7 @@ const maxDetailBytes = 16 << 10
 
 // auditLog records who changed what, or tried to. The node that was called writes the record, once the outcome is known.
 type auditLog struct {
-	// file is nil where records go to the node's log.
+	// `file` is nil if records go to the node's log.
 	file slog.Handler
 	log  *slog.Logger
 }

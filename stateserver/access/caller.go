@@ -23,21 +23,21 @@ const secondLook = time.Second
 type caller struct {
 	guard       *Guard
 	credentials Credentials
-	// vouched is set if another node forwarded the call, and that node's configuration makes the caller an administrator.
+	// `vouched` is set if another node forwarded the call, and that node's configuration makes the caller an administrator.
 	vouched bool
 
 	mu sync.Mutex
 	id Identity
-	// relied lists the roles on which the call was allowed. A stream ends when its caller loses one of them.
+	// `relied` lists the roles that allowed the call. A stream ends when its caller loses one of them.
 	relied []need
-	// detail is what the audit log says in place of the request.
+	// `detail` replaces the description of the request in the audit log.
 	detail string
 }
 
 // need is a role that a call depends on.
 type need struct {
 	role Role
-	// The field job is a job's name or, if byID is set, possibly its id. If the field some is set, the role for any job will do.
+	// The field `job` is a job's name or, if byID is set, possibly its id. If the field `some` is set, the role for any job will do.
 	job        string
 	byID, some bool
 }
@@ -50,8 +50,8 @@ func callerOf(ctx context.Context) *caller {
 	return c
 }
 
-// Require refuses the call of ctx unless its caller has a role for the named job. Handlers use it for permissions that only they can work out,
-// such as who owns the savepoint at a path. A node's own calls need no role.
+// Require refuses the RPC unless the caller has the given role for the named job. Handlers use it for permissions that only they
+// can work out, such as who owns the savepoint at a path. A node's own calls need no role.
 func Require(ctx context.Context, role Role, job string) *holdfastv1.Error {
 	if c := callerOf(ctx); c != nil {
 		return c.require(ctx, need{role: role, job: job})
@@ -59,7 +59,7 @@ func Require(ctx context.Context, role Role, job string) *holdfastv1.Error {
 	return nil
 }
 
-// User returns the name of the caller of ctx, empty if nobody has signed in.
+// User returns the name of the RPC's caller, or "" if nobody has signed in.
 func User(ctx context.Context) string {
 	if c := callerOf(ctx); c != nil && !c.identity().Anonymous {
 		return c.identity().Name
@@ -67,8 +67,8 @@ func User(ctx context.Context) string {
 	return ""
 }
 
-// NoTakeOver returns the error to give the caller of ctx if a submission turns out to be a new version of the job, or nil if the caller may
-// replace the job.
+// NoTakeOver returns the error to give the RPC's caller if a submission turns out to be a new version of the job, or nil if the
+// caller may replace the job.
 func NoTakeOver(ctx context.Context, job string) *holdfastv1.Error {
 	c := callerOf(ctx)
 	if c == nil {
@@ -113,7 +113,8 @@ func (c *caller) require(ctx context.Context, n need) *holdfastv1.Error {
 	return c.judge(n)
 }
 
-// lookAgain catches up with the log if that is quick. Otherwise this node's current state decides.
+// lookAgain catches up with the log if that can be done quickly. Otherwise the call is authorized against this node's current
+// state.
 func (g *Guard) lookAgain(ctx context.Context) {
 	if g.node.LeaderID() != "" {
 		ctx, cancel := link.WithReserve(ctx, secondLook)
@@ -152,7 +153,7 @@ func (c *caller) judge(n need) *holdfastv1.Error {
 	case some && n.some, rules.Give(own, n.role, n.job):
 		return nil
 	case some && !known && jobID.MatchString(n.job):
-		// Programs must hear that their job is gone, and not that they lack a role.
+		// A program must be told that its job is gone, not that it lacks a role.
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+coordinator.Quote(n.job)+"; `holdfast list` shows the jobs")
 	}
 	id := c.identity()
@@ -162,7 +163,7 @@ func (c *caller) judge(n need) *holdfastv1.Error {
 	return denied(id, n)
 }
 
-// denied returns the refusal that names the missing role, and how to grant it.
+// `denied` returns an error that names the missing role and explains how to grant it.
 func denied(id Identity, n need) *holdfastv1.Error {
 	role, job := rules.RoleName(n.role), failure.Cut(n.job, failure.MaxShownBytes)
 	what, jobs := fmt.Sprintf(" for job %q", job), " --jobs "+shell.Word(job)

@@ -23,7 +23,8 @@ type Credentials struct {
 
 	// socket is set if the caller connected through the node's Unix socket.
 	socket bool
-	// known is set if the caller has been identified already: by Screen, or on the stream for which this node makes the call.
+	// `known` is set if the caller has already been identified, either by Screen or on the stream for which this node makes the
+	// call.
 	known *Identity
 }
 
@@ -48,11 +49,11 @@ type Identity struct {
 	Expires time.Time
 	// Source is one of the By constants; empty if Anonymous.
 	Source string
-	// Remark is an optional sentence that a refusal adds, about why the caller may lack a role.
+	// Remark is an optional sentence that explains why the caller may lack a role. It is appended to refusals.
 	Remark string
 }
 
-// String names the caller in a sentence.
+// String returns the caller's name in a form that fits into a sentence.
 func (id Identity) String() string {
 	if id.Anonymous {
 		return "an anonymous caller"
@@ -85,7 +86,7 @@ func WithCredentials(ctx context.Context, c Credentials) context.Context {
 	return context.WithValue(ctx, credentialsKey{}, c)
 }
 
-// FromConnection reads the credentials of a call on the port for clients.
+// FromConnection reads the credentials of a call that arrived on the client port.
 func FromConnection(ctx context.Context) (c Credentials) {
 	if scheme, token, _ := strings.Cut(header(ctx, "authorization"), " "); strings.EqualFold(scheme, "bearer") {
 		c.Token = token
@@ -105,7 +106,7 @@ func FromConnection(ctx context.Context) (c Credentials) {
 	return c
 }
 
-// header returns the first value of a header of a call.
+// `header` returns the first value of the named header of a call.
 func header(ctx context.Context, name string) string {
 	if values := metadata.ValueFromIncomingContext(ctx, name); len(values) > 0 {
 		return values[0]

@@ -19,7 +19,7 @@ import (
 
 // Config holds the settings of a Guard.
 type Config struct {
-	// Settings are the keys access.*.
+	// Settings holds the access.* configuration keys.
 	Settings config.Access
 	// Certificates is set if the client port has CAs for client certificates.
 	Certificates bool
@@ -27,9 +27,9 @@ type Config struct {
 	// worker's stream does, and returns an error if it times out.
 	CaughtUp      <-chan struct{}
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
-	// ClusterVersion waits for a version that is about to be raised.
+	// ClusterVersion returns the cluster version. If the version is about to be raised, it waits for that first.
 	ClusterVersion func(ctx context.Context) (uint32, *holdfastv1.Error)
-	// NeedsOf returns what a node would use to publish a sink.
+	// NeedsOf returns the secrets and locations that a node would use to publish a sink.
 	NeedsOf func(*holdfastv1.SinkSpec) connector.Needs
 	Logger  *slog.Logger
 }
@@ -40,14 +40,14 @@ type Guard struct {
 	node *link.Node
 	// administrators holds the grants from this node's configuration.
 	administrators []*holdfastv1.Grant
-	// tokens and issuer are nil where the node has none.
+	// `tokens` is nil if the node has no token file, and `issuer` is nil if it has no OIDC issuer.
 	tokens *tokenFile
 	issuer *issuer
 	audit  *auditLog
 	open   openStreams
 }
 
-// New reads the files that the settings name; an error names the key.
+// New creates a Guard and reads the files that the settings name. Its errors name the configuration key at fault.
 func New(node *link.Node, cfg Config) (g *Guard, err error) {
 	g = &Guard{cfg: cfg, node: node}
 	if g.administrators, err = rules.Administrators(cfg.Settings.Administrators); err != nil {
@@ -100,7 +100,7 @@ func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfas
 	return Identity{}, g.nobody()
 }
 
-// The method nobody returns the error for a caller without any credentials that this node accepts.
+// The method `nobody` returns the error for a caller without any credentials that this node accepts.
 func (g *Guard) nobody() *holdfastv1.Error {
 	const certificate, token = "a client certificate (HOLDFAST_TLS_CERT_FILE)", "a token (HOLDFAST_TOKEN or HOLDFAST_TOKEN_FILE)"
 	switch {
@@ -135,8 +135,8 @@ func hasExpired(at time.Time) *holdfastv1.Error {
 	return unauthenticated("the token expired at %s; get a new one", at.UTC().Format(time.RFC3339))
 }
 
-// Allows reports whether id has a role for the named job, according to the rules that this node has applied. With an empty name, a role for
-// any job will do.
+// Allows reports whether id has the given role for the named job, according to the rules that this node has applied. With an empty
+// name, a role for any job will do.
 func (g *Guard) Allows(id Identity, role Role, job string) bool {
 	own := g.grantsOf(id)
 	return job == "" && rules.GiveSome(own, role) || rules.Give(own, role, job)
@@ -153,7 +153,7 @@ func (g *Guard) restricts(r *holdfastv1.Rules) bool {
 	return !rules.Empty(r) || len(g.administrators) > 0
 }
 
-// The variable everything is the grant that every caller has while there are no rules.
+// The variable `everything` is the grant that every caller has while there are no rules.
 var everything = []*holdfastv1.Grant{{User: rules.Any, Role: Administer, Jobs: rules.Any}}
 
 // grantsOf returns the grants that currently apply to a caller.

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// The headers in which credentials cross a Local connection. The port for clients does not read them.
+// These headers carry credentials across a Local connection. The client port ignores them.
 const (
 	localToken       = "holdfast-local-token-bin"
 	localCertificate = "holdfast-local-certificate-bin"
@@ -23,10 +23,10 @@ const (
 	localIdentity    = "holdfast-local-identity-bin"
 )
 
-// localBuffer is what a Local connection holds in each direction, in bytes.
+// localBuffer is the number of bytes that a Local connection buffers in each direction.
 const localBuffer = 256 << 10
 
-// Local is a connection within the process. Its calls are made for the caller of WithCredentials.
+// Local is an in-process connection. Its calls are made on behalf of the caller whose credentials were passed to WithCredentials.
 type Local struct {
 	*grpc.ClientConn
 	// Listener is the server's end.
@@ -84,7 +84,7 @@ func (c boundConn) Close() error {
 	return c.Conn.Close()
 }
 
-// onBehalf gives calls the headers of a caller. It implements credentials.PerRPCCredentials.
+// onBehalf adds a caller's headers to each call. It implements credentials.PerRPCCredentials.
 type onBehalf struct{ *caller }
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.

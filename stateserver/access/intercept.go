@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Intercept returns the server options that authorize every call of a client. The function credentials, FromConnection or FromLocal, reads the
-// credentials of a call.
+// Intercept returns the server options that authorize every call of a client. The `credentials` argument is FromConnection or
+// FromLocal, and reads the credentials of a call.
 func (g *Guard) Intercept(credentials func(context.Context) Credentials) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
@@ -101,7 +101,7 @@ func (g *Guard) caughtUp() bool {
 	}
 }
 
-// callerHeader has the caller of a call that a node passes on, as JSON. Only the port for nodes reads it.
+// callerHeader carries the caller of a forwarded call, as JSON. It is read only on the port that nodes use to call each other.
 const callerHeader = "holdfast-caller-bin"
 
 type forwarded struct {
@@ -112,8 +112,8 @@ type forwarded struct {
 	Administers bool `json:"administers,omitempty"`
 }
 
-// Forwarded authorizes again the calls that another node forwards for a client, because the leader has the newest rules. A call without a
-// caller is the node's own.
+// Forwarded reauthorizes the calls that another node forwards for a client, because the leader has the newest rules. A call without
+// a caller is the node's own.
 func (g *Guard) Forwarded(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	m, public := methods[info.FullMethod]
 	if !public {

@@ -11,28 +11,28 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// method says what a call needs.
+// `method` describes the authorization that an RPC requires.
 type method struct {
-	// role is needed for the job that the request names (jobOf), or for some job if it names none. With 0, the caller need only be
-	// authenticated.
+	// `role` is required for the job that the request names (see jobOf), or for any one job if the request names none. If `role` is
+	// 0, the caller only has to be authenticated.
 	role Role
-	// The function more authorizes the other things that the request asks for.
+	// The function `more` authorizes the other things that the request asks for.
 	more func(ctx context.Context, c *caller, request any) *holdfastv1.Error
 	// audited is set for calls that change something, or that expose the whole state.
 	audited bool
-	// The field alone says how a node treats the call if it has not caught up since it started.
+	// `alone` determines how a node treats the call if the node has not caught up since it started.
 	alone alone
 }
 
-// The type alone says when a node that has not caught up may use the rules on its disk.
+// The type `alone` says when a node that has not caught up may use the rules on its disk.
 type alone int
 
 const (
-	// The value never is for calls that need a leader anyway.
+	// `never` is for calls that need a leader anyway.
 	never alone = iota
 	// withoutLeader allows the call while the node knows no leader from which it could learn newer rules.
 	withoutLeader
-	// The value always is for calls about the node itself.
+	// `always` is for calls about the node itself.
 	always
 )
 
@@ -134,12 +134,12 @@ func (c *caller) admit(ctx context.Context, m method, request any) *holdfastv1.E
 	return m.more(ctx, c, request)
 }
 
-// submission authorizes a job's use of secrets, and of the job that it continues. Only the log knows whether it takes a job over
-// (NoTakeOver).
+// `submission` authorizes a job's use of secrets, and of the job that it continues from. Whether the submission takes over an
+// existing job is known only when the log applies it (see NoTakeOver).
 func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	r := request.(*holdfastv1.SubmitRequest)
 	name := r.GetSpec().GetName()
-	if e := c.require(ctx, need{role: RunJobs, job: name}); e != nil { // it may be the id of another job, too
+	if e := c.require(ctx, need{role: RunJobs, job: name}); e != nil { // the name may also be the id of another job
 		return e
 	}
 	for _, o := range r.GetSpec().GetOperators() {
@@ -157,8 +157,8 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	return RequireRestore(ctx, name, from, r.Restore.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK)
 }
 
-// RequireRestore refuses the call of ctx unless its caller may start one named job with the state of another. Set the flag takes if
-// the other job loses its files or its sinks as a result.
+// RequireRestore refuses the RPC unless the caller may start one named job with the state of another. Set the flag `takes` if the
+// other job loses its files or its sinks as a result.
 func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfastv1.Error {
 	if e := Require(ctx, ReadState, from); e != nil || !takes || from == job {
 		return e
@@ -166,7 +166,7 @@ func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfast
 	return Require(ctx, Operate, from)
 }
 
-// redirection authorizes a change of a sink's brokers. They receive the job's output, just as its program does.
+// `redirection` authorizes a change of a sink's brokers. The brokers receive the job's output, just as the job's program does.
 func redirection(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	return c.require(ctx, need{role: RunJobs, job: request.(*holdfastv1.RedirectSinkRequest).Job, byID: true})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// RequireSink refuses the call of ctx unless the named job may use every secret and place of a sink.
+// RequireSink refuses the RPC unless the named job may use every secret and location that the sink refers to.
 func RequireSink(ctx context.Context, job string, sink *holdfastv1.SinkSpec) *holdfastv1.Error {
 	if c := callerOf(ctx); c != nil {
 		return RequireNeeds(ctx, job, c.guard.cfg.NeedsOf(sink))
@@ -20,7 +20,7 @@ func RequireSink(ctx context.Context, job string, sink *holdfastv1.SinkSpec) *ho
 	return nil
 }
 
-// RequireNeeds refuses the call of ctx unless the named job may use these secrets and places.
+// RequireNeeds refuses the RPC unless the named job may use the given secrets and locations.
 func RequireNeeds(ctx context.Context, job string, needs connector.Needs) *holdfastv1.Error {
 	if c := callerOf(ctx); c != nil {
 		return c.guard.forbidden(c.guard.rules(), job, needs)

@@ -32,7 +32,8 @@ type OIDC struct {
 	Client *http.Client
 }
 
-// OIDCPrefix starts the names of the issuer's users and groups, so that none of them can pass for the holder of a certificate.
+// OIDCPrefix is prepended to the names of the issuer's users and groups, so that none of them can pass for the holder of a
+// certificate.
 const OIDCPrefix = "oidc:"
 
 const (
@@ -57,7 +58,7 @@ type issuer struct {
 	client *http.Client
 	keys   atomic.Pointer[oidc.StaticKeySet]
 
-	// turn is held by the goroutine that fetches, and guards the remaining fields.
+	// `turn` guards the remaining fields. The goroutine that fetches the keys holds it.
 	turn    chan struct{}
 	tried   time.Time
 	problem error
@@ -81,7 +82,7 @@ func newIssuer(cfg config.OIDC) (*issuer, error) {
 	return &issuer{cfg: cfg, client: &http.Client{Transport: transport, Timeout: issuerTimeout}, turn: make(chan struct{}, 1)}, nil
 }
 
-// refresh makes sure that the keys were fetched after this call began. After an error, the previous keys stay.
+// refresh makes sure that the keys were fetched after this call began. After an error, the previous keys remain in use.
 func (i *issuer) refresh(ctx context.Context) error {
 	asked := time.Now()
 	select {
@@ -105,7 +106,7 @@ func (i *issuer) refresh(ctx context.Context) error {
 
 func (i *issuer) fetch(ctx context.Context) error {
 	provider, err := oidc.NewProvider(oidc.ClientContext(ctx, i.client), i.cfg.Issuer)
-	if err != nil && (strings.HasPrefix(err.Error(), "401 ") || strings.HasPrefix(err.Error(), "403 ")) { // the library's error is only a text
+	if err != nil && (strings.HasPrefix(err.Error(), "401 ") || strings.HasPrefix(err.Error(), "403 ")) { // the library's error is only a string
 		return fmt.Errorf("it answers %s to a request without credentials; in Kubernetes, bind the role system:service-account-issuer-discovery to system:unauthenticated", err.Error()[:3])
 	}
 	if err != nil {
@@ -140,7 +141,7 @@ func (i *issuer) fetch(ctx context.Context) error {
 	return nil
 }
 
-// keepFresh drops keys that the issuer has withdrawn, until ctx ends.
+// keepFresh runs until ctx ends, and drops the keys that the issuer has withdrawn.
 func (i *issuer) keepFresh(ctx context.Context) {
 	tick := time.NewTicker(keysLast)
 	defer tick.Stop()
@@ -151,7 +152,7 @@ func (i *issuer) keepFresh(ctx context.Context) {
 			return
 		}
 		if i.keys.Load() != nil {
-			_ = i.refresh(ctx) // the previous keys stay; a token with another key gets the reason
+			_ = i.refresh(ctx) // the previous keys remain; the error is reported when a token uses another key
 		}
 	}
 }
@@ -213,7 +214,7 @@ func (i *issuer) identify(ctx context.Context, raw string) (Identity, *holdfastv
 }
 
 func (i *issuer) ofClaims(claims map[string]any, expires time.Time) (Identity, *holdfastv1.Error) {
-	// Some issuers write the truth value as a text.
+	// Some issuers encode the boolean as a string.
 	verified, user := fmt.Sprint(claims["email_verified"]), i.cfg.UserClaim
 	switch {
 	case user == "email" && verified == "false":
@@ -241,7 +242,7 @@ func (i *issuer) ofClaims(claims map[string]any, expires time.Time) (Identity, *
 	return id, nil
 }
 
-// missingGroups explains why a token has no claim with groups. It returns "" if the token has one.
+// missingGroups explains why a token has no groups claim. It returns "" if the token has one.
 func (i *issuer) missingGroups(claims map[string]any) string {
 	switch name := i.cfg.GroupsClaim; {
 	case name == "" || claim(claims, name) != nil:

@@ -29,7 +29,7 @@ var publicFields = map[protoreflect.Name]string{
 	"CheckpointConfig":        "directory savepoint_directory",
 	"StateBackend":            "name options",
 
-	// A job that runs. The problem of a sink names a record by its number; checkpoints_held quotes that problem.
+	// A running job. A sink's problem identifies a record only by its number, and checkpoints_held quotes that problem.
 	"JobSummary":          "job_id name submission_id checkpoints_held release",
 	"JobEvent":            "text",
 	"JobDescription":      "waits_for owner",
@@ -60,7 +60,7 @@ var publicFields = map[protoreflect.Name]string{
 	"SnapshotDescription":        "path holdfast_version job_id job_name",
 	"SnapshotSubtaskDescription": "formats",
 
-	// Answers to the role operate.
+	// Responses to calls that need the `operate` role.
 	"GetOperationResponse":      "operation_id",
 	"TriggerCheckpointResponse": "operation_id",
 	"TriggerSavepointResponse":  "operation_id",

@@ -17,7 +17,7 @@ import (
 // hiddenText takes the place of a text that may quote keys or values.
 const hiddenText = "the text is hidden because it may quote keys or values; the role read-state for this job shows it"
 
-// shown returns a response without the fields that the caller may not see. It never changes the original, which other callers may
+// `shown` returns a response without the fields that the caller may not see. It never changes the original, which other callers may
 // share.
 func (c *caller) shown(m method, request, response any) any {
 	answer, ok := response.(proto.Message)
@@ -58,8 +58,8 @@ func (c *caller) readsState(job string) bool {
 	return rules.Give(c.grants(), ReadState, name)
 }
 
-// AbortReason returns why a checkpoint of a job was aborted, as the caller of ctx may see it. It is for a handler that quotes the
-// reason in its own error.
+// AbortReason returns why a job's checkpoint was aborted, redacted as necessary for the RPC's caller. It is meant for handlers that
+// quote the reason in their own errors.
 func AbortReason(ctx context.Context, job string, aborted *holdfastv1.Checkpoint) *holdfastv1.Error {
 	if c := callerOf(ctx); c != nil && !c.readsState(job) {
 		aborted = redacted(aborted)
@@ -67,7 +67,7 @@ func AbortReason(ctx context.Context, job string, aborted *holdfastv1.Checkpoint
 	return aborted.GetReason()
 }
 
-// redacted returns a copy of a message without keys and values.
+// redacted returns a copy of a message without the keys and values of records or state.
 func redacted[M proto.Message](m M) M {
 	m = proto.CloneOf(m)
 	redact(m.ProtoReflect())
@@ -103,19 +103,19 @@ func redact(m protoreflect.Message) {
 			redactError(m.Problem, m)
 		}
 	case *holdfastv1.SubtaskFlow:
-		m.HotKeys = nil // a share without its key would look like that of the empty key
+		m.HotKeys = nil // without its key, a hot key's share would appear to belong to the empty key
 	}
 }
 
 var errorName = (*holdfastv1.Error)(nil).ProtoReflect().Descriptor().FullName()
 
-// holdsText reports whether a field has text or bytes of its own. Every map counts, since its keys may be texts.
+// holdsText reports whether a field directly holds a string or bytes. Every map counts, since its keys may be strings.
 func holdsText(f protoreflect.FieldDescriptor) bool {
 	return f.IsMap() || f.Kind() == protoreflect.StringKind || f.Kind() == protoreflect.BytesKind
 }
 
-// redactError keeps the reason of an error, and only those parts of its message and details that cannot quote a record. The
-// parameter within is the message that contains the error.
+// redactError keeps the reason of an error, and only those parts of its message and details that cannot quote a record. `within` is
+// the message that contains the error.
 func redactError(e *holdfastv1.Error, within proto.Message) {
 	public := slices.Contains(publicReasons, e.Reason)
 	switch w := within.(type) {

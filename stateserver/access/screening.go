@@ -10,7 +10,7 @@ import (
 // screenedKey holds the *Identity that Screen has found.
 type screenedKey struct{}
 
-// Screen identifies the caller of a call on the port for clients by its headers alone, before any message is read. The interceptors
+// Screen identifies the caller of a call on the client port from the headers alone, before any message is read. The interceptors
 // find the identity in the returned context.
 func (g *Guard) Screen(ctx context.Context, method string) (context.Context, error) {
 	credentials := FromConnection(ctx)
@@ -22,7 +22,8 @@ func (g *Guard) Screen(ctx context.Context, method string) (context.Context, err
 	return context.WithValue(ctx, screenedKey{}, &id), nil
 }
 
-// IsOpen reports whether anybody may call a method: probes of health have no credentials, and reflection shows only the published protos.
+// IsOpen reports whether anybody may call the given method. Health probes have no credentials, and reflection shows only the
+// published protos.
 func IsOpen(method string) bool {
 	return strings.HasPrefix(method, "/grpc.health.") || strings.HasPrefix(method, "/grpc.reflection.")
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// proposalWait bounds a change of the rules that has no deadline of its own.
+// proposalWait is the timeout for a rule change whose request has no deadline.
 const proposalWait = 30 * time.Second
 
 type service struct {
@@ -28,7 +28,7 @@ type service struct {
 	g *Guard
 }
 
-// Register adds AccessService to a server that has the options of Intercept.
+// Register adds AccessService to a server that was created with the options from Intercept.
 func (g *Guard) Register(server grpc.ServiceRegistrar) {
 	holdfastv1.RegisterAccessServiceServer(server, &service{g: g})
 }
@@ -58,7 +58,7 @@ func (s *service) GetRules(ctx context.Context, _ *holdfastv1.GetRulesRequest) (
 	return &holdfastv1.GetRulesResponse{Rules: r, NodeGrants: s.g.administrators}, nil
 }
 
-// committed returns the newest rules, if they make the caller an administrator.
+// `committed` returns the newest rules, provided that they make the caller an administrator.
 func (s *service) committed(ctx context.Context) (*holdfastv1.Rules, *holdfastv1.Error) {
 	if e := s.g.catchUp(ctx); e != nil {
 		return nil, e
@@ -107,7 +107,7 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 	return &holdfastv1.SetRulesResponse{Rules: set, Warnings: s.secretsInUse(set)}, nil
 }
 
-// checkVersion refuses rules while a node might not know them, and so would let everybody in.
+// checkVersion refuses rules while some node might be too old to understand them, because that node would let everybody in.
 func (s *service) checkVersion(ctx context.Context, r *holdfastv1.Rules) *holdfastv1.Error {
 	needed := feature.AccessRules
 	if len(r.Places) > 0 {
@@ -121,7 +121,7 @@ func (s *service) checkVersion(ctx context.Context, r *holdfastv1.Rules) *holdfa
 		fmt.Sprintf("these rules need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", needed, v))
 }
 
-// locksOut returns why valid rules are refused because they would lock users out, or "".
+// locksOut returns the reason for refusing otherwise valid rules that would lock users out, or "" if there is no such reason.
 func (s *service) locksOut(id Identity, before, next *holdfastv1.Rules, force bool) string {
 	switch {
 	case !s.g.restricts(next) && !rules.Empty(before) && !force:

@@ -26,10 +26,10 @@ type stream struct {
 	method method
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// The field first is the first message, once it has arrived. The field refusal is the error that ends the stream.
+	// The field `first` is the first message, once it has arrived. The field `refusal` is the error that ends the stream.
 	first   atomic.Pointer[any]
 	refusal atomic.Pointer[holdfastv1.Error]
-	// answer is the last message of a stream that is audited.
+	// `answer` is the last message of an audited stream.
 	answer any
 }
 
@@ -55,7 +55,7 @@ func (g *Guard) stream(server any, credentials Credentials, inner grpc.ServerStr
 // Context implements grpc.ServerStream.
 func (s *stream) Context() context.Context { return s.ctx }
 
-// RecvMsg implements grpc.ServerStream. No handler sends anything before its first message.
+// RecvMsg implements grpc.ServerStream. No handler sends anything before it has received its first message.
 func (s *stream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
@@ -93,8 +93,8 @@ func (s *stream) end(e *holdfastv1.Error) {
 	s.cancel(failure.Status(e))
 }
 
-// review returns why a stream must end, or nil. A worker's stream outlives the expiry of its token, as it does that of a
-// certificate, because workload tokens last only minutes and ending the stream would end its attempt.
+// review returns why a stream must end, or nil. A worker's stream outlives the expiry of its token, just as it outlives the expiry
+// of a certificate, because workload tokens last only minutes and ending the stream would end its attempt.
 func (s *stream) review(changed bool) *holdfastv1.Error {
 	c := s.caller
 	c.mu.Lock()
@@ -118,7 +118,7 @@ func (s *stream) review(changed bool) *holdfastv1.Error {
 		if !changed {
 			break
 		}
-		// The handler reports a job that this node does not know.
+		// If this node does not know the job, the handler reports that.
 		if e := c.judge(n); e != nil && e.Reason != holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND {
 			e.Message = "the rules have changed: " + e.Message
 			return e
@@ -153,7 +153,7 @@ func (o *openStreams) list() []*stream {
 	return slices.Collect(maps.Keys(o.all))
 }
 
-// Run ends the streams that are no longer allowed, and keeps rules and keys fresh, until ctx ends.
+// Run runs until ctx ends. It closes the streams that are no longer allowed, and keeps the rules and keys up to date.
 func (g *Guard) Run(ctx context.Context) {
 	if g.issuer != nil {
 		g.node.Go(func() { g.issuer.keepFresh(ctx) })

@@ -18,13 +18,13 @@ type tokenFile struct {
 	mu      sync.Mutex
 	content []byte
 	byHash  map[string]tokens.Entry
-	// changes counts how often new content was loaded.
+	// `changes` counts how many times new content was loaded.
 	changes uint64
 	// problem is the last problem that was logged about the file.
 	problem string
 }
 
-// openTokenFile reads the file, which must be valid. Without a path there is none.
+// openTokenFile reads the token file, which must be valid. An empty path means that there is no token file.
 func openTokenFile(path string, log *slog.Logger) (*tokenFile, error) {
 	if path == "" {
 		return nil, nil

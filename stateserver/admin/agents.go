@@ -16,7 +16,7 @@ import (
 // Agents are non-voting members that manage their own membership. They join when they start, leave when they stop, and are removed
 // when they stay silent.
 
-// AddAgent makes an agent a member, on the leader.
+// AddAgent adds an agent to the cluster. It runs on the leader.
 func (s *Services) AddAgent(ctx context.Context, r *internalv1.JoinRequest) error {
 	if v := s.node.ClusterVersion(); !feature.Agents.EnabledAt(v) {
 		return failure.Status(refuse(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, r.NodeId,
@@ -30,7 +30,7 @@ func (s *Services) AddAgent(ctx context.Context, r *internalv1.JoinRequest) erro
 	return nil
 }
 
-// RemoveAgent takes an agent out of the cluster, on the leader.
+// RemoveAgent removes an agent from the cluster. It runs on the leader.
 func (s *Services) RemoveAgent(ctx context.Context, id string) error {
 	for _, m := range s.node.Members() {
 		if m.ID != id {
@@ -65,7 +65,7 @@ func (s *Services) removeSilent(ctx context.Context) {
 			agents = append(agents, m.ID)
 		}
 	}
-	// A leader that is cut off hears no agent, so it must first prove that it leads.
+	// A leader that is cut off hears from no agents, so it must first confirm that it is still the leader.
 	if len(s.cfg.SilentAgents(agents)) == 0 || s.node.Barrier(ctx) != nil {
 		return
 	}

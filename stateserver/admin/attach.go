@@ -43,7 +43,7 @@ func (j *jobService) Attach(_ context.Context, r *holdfastv1.AttachRequest) (*ho
 	return out, nil
 }
 
-// attach adds a generation of a job, if the program has functions for it.
+// `attach` adds one generation of a job to the response, if the program has functions for that generation.
 func attach(out *holdfastv1.AttachResponse, job *holdfastv1.JobDescription, operators []*holdfastv1.AttachedOperator) *holdfastv1.Error {
 	found, missing, e := jobspec.Attach(job.Spec, operators)
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// snapshotPart is how much of a snapshot goes into one message.
+// snapshotPart is the number of snapshot bytes in one message.
 const snapshotPart = 256 << 10
 
 // SaveSnapshot implements holdfastv1.ClusterService. Any node has the whole state. Unless a stale snapshot is allowed, the node

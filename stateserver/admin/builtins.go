@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// completeBuiltIns adds the states and the definitions of the operators that a program leaves to the nodes.
+// completeBuiltIns fills in the states and definitions of built-in operators, which the nodes run instead of the program.
 func completeBuiltIns(spec *holdfastv1.JobSpec) *holdfastv1.Error {
 	for _, o := range spec.GetOperators() {
 		if o.GetBuiltIn() == nil {

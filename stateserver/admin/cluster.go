@@ -91,7 +91,7 @@ func (c *clusterService) VerifyReplicas(ctx context.Context, _ *holdfastv1.Verif
 	return out, nil
 }
 
-// replica asks one member for its hash at an index.
+// `replica` asks one member for the hash of its state at the given log index.
 func (c *clusterService) replica(ctx context.Context, m raftstore.Member, index uint64) *holdfastv1.ReplicaHash {
 	ctx, cancel := context.WithTimeout(ctx, replicaWait)
 	defer cancel()

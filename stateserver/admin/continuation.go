@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// continued returns the restore point of a job that continues another job of this cluster. It finds the other job by name, and
-// checks that its states fit the specification; the log holds everything else. The result was lists the other job's operators.
+// `continued` returns the restore point of a job that continues another job of this cluster. It finds the other job by name, and
+// checks that its states fit the specification; the log holds everything else. The `was` result lists the other job's operators.
 func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if e := s.catchUp(ctx); e != nil {
 		return nil, nil, e
@@ -75,7 +75,7 @@ func (s *Services) catchUp(ctx context.Context) *holdfastv1.Error {
 	return nil
 }
 
-// fitsLast refuses a submission that would continue the last job of its name but cannot use that job's state.
+// fitsLast refuses a submission that would continue the previous job with the same name but cannot use that job's state.
 func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *holdfastv1.JobDescription) *holdfastv1.Error {
 	if last == nil {
 		return nil
@@ -99,7 +99,7 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 	return e
 }
 
-// beginning returns notes that tell the program which state and source positions its new job starts from.
+// `beginning` returns notes that tell the program which state and source positions its new job starts from.
 func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		if note := view.BeginningOf(r.JobId); note != "" && !r.Joined {
@@ -109,8 +109,8 @@ func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	return notes
 }
 
-// doubledOutput warns of the sinks with which a new job without state adds to earlier output. The parameter before is the
-// specification of the last job of its name, or nil.
+// doubledOutput returns a warning for each sink through which a new job without state would append to earlier output. `before` is
+// the specification of the previous job with the same name, or nil.
 func (s *Services) doubledOutput(ctx context.Context, jobID string, spec, before *holdfastv1.JobSpec) (warnings []string) {
 	empty := false
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { empty = view.StartsEmpty(jobID) })
@@ -134,7 +134,8 @@ func (s *Services) doubledOutput(ctx context.Context, jobID string, spec, before
 	return warnings
 }
 
-// hasMovingKeys reports whether more input may replace some results of a job by results with another key, or remove them.
+// hasMovingKeys reports whether further input can remove some of a job's results, or replace them with results that have another
+// key.
 func hasMovingKeys(spec *holdfastv1.JobSpec) bool {
 	timed := 0
 	for _, o := range spec.GetOperators() {
@@ -149,7 +150,7 @@ func hasMovingKeys(spec *holdfastv1.JobSpec) bool {
 	return false
 }
 
-// keptUntil returns when the kept state of an ended job is dropped, or 0 if it has none.
+// keptUntil returns the time at which the retained state of an ended job will be dropped, or 0 if no state is retained.
 func (s *Services) keptUntil(job string) (ms int64) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		if ended, kept := view.KeptState(job); kept && s.cfg.KeepState > 0 {

@@ -19,7 +19,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// withDirectory returns a submitted specification with this node's checkpoint directory, if the program leaves that open.
+// withDirectory returns the submitted specification with this node's checkpoint directory filled in, if the program has not set
+// one.
 func (s *Services) withDirectory(submitted *holdfastv1.JobSpec, version uint32) *holdfastv1.JobSpec {
 	if s.cfg.CheckpointDir == "" || !feature.AutoBackend.EnabledAt(version) || !jobspec.TakesDirectory(submitted) {
 		return submitted
@@ -33,7 +34,7 @@ func (s *Services) withDirectory(submitted *holdfastv1.JobSpec, version uint32) 
 	return spec
 }
 
-// chooseBackend fills in the backend and the key groups that a program leaves open.
+// chooseBackend fills in the backend and the key groups if the program has not set them.
 func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32) error {
 	if !feature.AutoBackend.EnabledAt(version) {
 		return nil
@@ -62,7 +63,8 @@ func (s *Services) inheritKeyGroups(spec, submitted *holdfastv1.JobSpec, from *s
 	}
 }
 
-// predecessor returns the specification of the last job of the submitted name, if a new job would take its state. Otherwise it returns nil.
+// `predecessor` returns the specification of the previous job with the submitted name, if a new job would inherit that job's state.
+// Otherwise it returns nil.
 func predecessor(view *coordinator.View, r *holdfastv1.SubmitRequest, restore *internalv1.Restore) *holdfastv1.JobSpec {
 	id, unknown := view.JobID(r.Spec.Name)
 	if unknown != nil || r.Fresh {
@@ -85,7 +87,7 @@ func knownVersion(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv
 			ids = append(ids, g.JobId)
 		}
 	} else if r.SubmissionId == "" || r.SubmissionId != last.Summary.SubmissionId {
-		return nil // only a process of its own run joins a job that has ended
+		return nil // only a process from the job's own run may join a job that has ended
 	}
 	for _, id := range slices.Backward(ids) {
 		d := view.Describe(id)

@@ -78,7 +78,7 @@ func (s *Services) tryDirectory(ctx context.Context, spec *holdfastv1.JobSpec) *
 	return s.askDirectories(ctx, url, jobfiles.ProbesDir+"/"+mark)
 }
 
-// askDirectories asks all other nodes at once.
+// askDirectories runs askDirectory on all other nodes concurrently.
 func (s *Services) askDirectories(ctx context.Context, url, mark string) *holdfastv1.Error {
 	members := s.node.Members()
 	problems := make([]*holdfastv1.Error, len(members))

@@ -26,8 +26,8 @@ const maxRelease = 128
 // log applies the submission.
 const maxCompared = 5
 
-// submitVersion proposes a submission. In case it is a new version of a live job, it adds how the two differ, and whether the new
-// version can continue from that job's state.
+// submitVersion proposes a submission. If the submission is a new version of a live job, submitVersion adds how the two differ, and
+// whether the new version can continue from that job's state.
 func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob, r *holdfastv1.SubmitRequest) (*internalv1.CommandResult, error) {
 	command := &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: c}}
 	if !feature.TakeOver.EnabledAt(c.SpecVersion) {
@@ -89,7 +89,7 @@ func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescr
 		return nil
 	}
 	for _, g := range cur.Generations {
-		before := r.Generation == 0 && g.Number+1 == cur.Summary.Generation // the log reports a generation that is not found here
+		before := r.Generation == 0 && g.Number+1 == cur.Summary.Generation // if the generation is not found here, the log reports the error
 		if !before && g.Number != r.Generation {
 			continue
 		}

@@ -22,7 +22,7 @@ func (j *jobService) ReadHistory(_ context.Context, r *holdfastv1.ReadHistoryReq
 		}
 		out.Samples = j.s.cfg.History.Samples(view.JobName(id))
 		out.Events = history.Timeline(view.RecordsNamed(view.JobName(id)), out.Samples)
-		if ended := view.JobRecord(id).EndedMs; ended != 0 { // the rest belongs to its successors
+		if ended := view.JobRecord(id).EndedMs; ended != 0 { // later history belongs to the job's successors
 			out.Samples = slices.DeleteFunc(out.Samples, func(s *holdfastv1.JobSample) bool { return s.TimeMs > ended })
 			out.Events = slices.DeleteFunc(out.Events, func(x *holdfastv1.JobEvent) bool { return x.TimeMs > ended })
 		}

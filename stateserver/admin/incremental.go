@@ -8,13 +8,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// incrementalByDefault decides whether checkpoints are incremental for a program that does not say so.
+// incrementalByDefault decides whether checkpoints are incremental for a program that does not specify it.
 //
 // A release that the job already has keeps its setting. Otherwise its processes would count as a new version
 // when they reconnect after an upgrade of the nodes or of the client library.
 func incrementalByDefault(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
 	if !view.Has(feature.IncrementalFiles) {
-		return false // nodes of the previous release decide the same
+		return false // nodes of the previous release make the same decision
 	}
 	backend := spec.GetStateBackend().GetName()
 	if backend == coordinator.MemoryBackend || spec.Checkpoint.IntervalMs == 0 || spec.Checkpoint.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {

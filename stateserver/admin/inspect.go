@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// inspectWait is how long a node may take to answer, beyond the wait of a peek.
+	// inspectWait is how long a node may take to answer, in addition to the time that a peek request waits.
 	inspectWait                      = 2 * time.Second
 	defaultSamples, maxSamples       = 10, 100
 	defaultPeekWaitMs, maxPeekWaitMs = 3_000, 60_000
@@ -110,7 +110,7 @@ func peekNotes(found *internalv1.InspectResponse, silent []string) (notes []stri
 	return notes
 }
 
-// inspect asks all nodes at once. It returns their merged answers, and the names of the nodes that gave none.
+// `inspect` queries all nodes concurrently. It returns their merged answers, and the names of the nodes that did not answer.
 func (j *jobService) inspect(ctx context.Context, d *holdfastv1.JobDescription, r *internalv1.InspectRequest) (all *internalv1.InspectResponse, silent []string) {
 	r.JobId, r.JobName = d.GetSummary().GetJobId(), d.GetSummary().GetName()
 	ctx, cancel := context.WithTimeout(ctx, inspectWait+time.Duration(r.GetPeek().GetWaitMs())*time.Millisecond)
@@ -144,7 +144,7 @@ func (j *jobService) inspect(ctx context.Context, d *holdfastv1.JobDescription, 
 	return all, silent
 }
 
-// newest sorts entries by time, and returns the newest ones, up to the given limit.
+// `newest` sorts entries by time, and returns the newest ones, up to the given limit.
 func newest[E interface{ GetTimeMs() int64 }](entries []E, limit uint32) []E {
 	slices.SortStableFunc(entries, func(a, b E) int { return cmp.Compare(a.GetTimeMs(), b.GetTimeMs()) })
 	return entries[max(len(entries)-int(limit), 0):]

@@ -27,8 +27,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
-// proposalWait bounds a call that changes something and has no deadline of its
-// own.
+// proposalWait is the timeout for a mutating call that has no deadline of its own.
 const proposalWait = 30 * time.Second
 
 // jobService implements the administration of jobs.
@@ -37,13 +36,13 @@ type jobService struct {
 	s *Services
 }
 
-// propose sends a command to the leader, and waits for the result and until this node has applied it.
+// `propose` sends a command to the leader. It waits until the result has arrived and this node has applied the command.
 func (j *jobService) propose(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, error) {
 	r, e := j.decide(ctx, c)
 	return r, failure.Status(e)
 }
 
-// decide is like propose, but returns the log's error unconverted.
+// `decide` is like `propose`, but returns the log's error unconverted.
 func (j *jobService) decide(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, *holdfastv1.Error) {
 	ctx, cancel := link.WithReserve(ctx, proposalWait)
 	defer cancel()
@@ -80,7 +79,7 @@ func (j *jobService) find(ctx context.Context, job string) (string, error) {
 	return d.GetSummary().GetJobId(), err
 }
 
-// ofLeader describes a job as the leader has it.
+// ofLeader returns the leader's description of a job.
 func (j *jobService) ofLeader(ctx context.Context, job string) (*holdfastv1.JobDescription, error) {
 	d, err := j.s.node.AskLeader(ctx, holdfastv1.JobService_Describe_FullMethodName, &holdfastv1.DescribeRequest{Job: job}, func(ctx context.Context, r any) (any, error) {
 		return j.Describe(ctx, r.(*holdfastv1.DescribeRequest))
@@ -155,7 +154,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		Spec: spec, SpecVersion: version, SubmissionId: r.SubmissionId, JobId: link.RandomID(), TimeMs: j.s.node.Now().UnixMilli(), Restore: restore,
 	}, r)
 	if code := status.Code(err); unread != nil && (code == codes.InvalidArgument || code == codes.NotFound) {
-		return nil, failure.Status(unread) // nothing was there to join
+		return nil, failure.Status(unread) // there was no job to join
 	}
 	if err != nil {
 		return nil, err
@@ -190,8 +189,8 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	return out, nil
 }
 
-// settleSpec fills in what a submission takes from the last job of its name, whose specification it also returns. The parameter was
-// holds the operators of the snapshot that the submission names, if any.
+// settleSpec fills in the settings that a submission inherits from the previous job with the same name, and also returns that job's
+// specification. `was` holds the operators of the snapshot that the submission names, if any.
 func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	if r.DefaultIncremental && spec.Checkpoint != nil {
 		spec.Checkpoint.Incremental = incrementalByDefault(view, spec, r)
@@ -243,9 +242,9 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 	return warnings
 }
 
-// settlePartitioners makes sinks keep their previous partitioners. It takes them from the running job of the name, or else from the
-// snapshot's operators, or else from the last job of the name. It sets nothing while nodes of earlier builds, which would decide
-// differently, also accept submissions.
+// settlePartitioners makes sinks keep their previous partitioners. It takes them from the running job with the same name, or else
+// from the snapshot's operators, or else from the previous job with that name. It sets nothing while nodes of earlier builds, which
+// would decide differently, also accept submissions.
 func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
 	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil

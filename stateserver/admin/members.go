@@ -38,7 +38,7 @@ var memberErrors = []struct {
 		"the change may still take effect: check with `holdfast cluster status`; it is safe to repeat the call"},
 }
 
-// memberError renders an error of a change of members.
+// memberError converts the error of a membership change into the error that the user sees.
 func memberError(what string, err error, metadata ...string) error {
 	for _, row := range memberErrors {
 		if errors.Is(err, row.err) {
@@ -63,7 +63,7 @@ func outcomeOf(err error, r holdfastv1.ErrorReason) holdfastv1.Outcome {
 	return holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 }
 
-// AddNode implements holdfastv1.ClusterService, on the leader.
+// AddNode implements holdfastv1.ClusterService. It runs on the leader.
 func (c *clusterService) AddNode(ctx context.Context, r *holdfastv1.AddNodeRequest) (*holdfastv1.AddNodeResponse, error) {
 	if r.PeerAddress == "" {
 		return nil, failure.InvalidRequest("peer_address", "peer_address is empty; it is the address of the node's --peer-listen")
@@ -91,7 +91,7 @@ func (c *clusterService) AddNode(ctx context.Context, r *holdfastv1.AddNodeReque
 func (c *clusterService) clash(id, name, address string) *holdfastv1.Error {
 	for _, m := range c.s.node.Members() {
 		if m.ID == id {
-			return nil // a change of its address, or the same call again
+			return nil // this is an address change, or a repeat of the same call
 		}
 		m.Name = c.nameOf(m.ID)
 		what := ""
@@ -109,7 +109,7 @@ func (c *clusterService) clash(id, name, address string) *holdfastv1.Error {
 	return nil
 }
 
-// RemoveNode implements holdfastv1.ClusterService, on the leader.
+// RemoveNode implements holdfastv1.ClusterService. It runs on the leader.
 func (c *clusterService) RemoveNode(ctx context.Context, r *holdfastv1.RemoveNodeRequest) (*holdfastv1.RemoveNodeResponse, error) {
 	what := "remove node " + r.Node
 	m, err := c.s.node.FindMember(r.Node, c.nameOf)
@@ -166,7 +166,7 @@ func refuse(r holdfastv1.ErrorReason, node, message string) *holdfastv1.Error {
 	return e
 }
 
-// TransferLeadership implements holdfastv1.ClusterService, on the leader.
+// TransferLeadership implements holdfastv1.ClusterService. It runs on the leader.
 func (c *clusterService) TransferLeadership(ctx context.Context, r *holdfastv1.TransferLeadershipRequest) (*holdfastv1.TransferLeadershipResponse, error) {
 	what, target := "transfer leadership", ""
 	if r.Node != "" {

@@ -109,7 +109,7 @@ type operatorStateRead struct {
 	uid string
 }
 
-// operatorState reads the operator state that a selector names; nil if it names none.
+// operatorState reads the operator state that the selector names. It returns nil if the selector names no operator state.
 func (t *stateService) operatorState(ctx context.Context, sel *holdfastv1.StateSelector) (*operatorStateRead, error) {
 	var d *holdfastv1.OperatorStateDescriptor
 	var snap *coordinator.Snapshot

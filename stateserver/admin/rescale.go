@@ -71,7 +71,7 @@ func (j *jobService) planRescale(r *holdfastv1.RescaleRequest) (c *internalv1.Re
 	return c, out, e
 }
 
-// changesOf lists the operators that get another parallelism.
+// changesOf lists the operators whose parallelism changes.
 func changesOf(d *holdfastv1.JobDescription, overrides []*holdfastv1.ParallelismOverride) (out []*holdfastv1.ParallelismChange) {
 	to := map[string]uint32{}
 	for _, x := range overrides {

@@ -22,7 +22,7 @@ import (
 )
 
 // restore reads the metadata of a snapshot, and checks that a job may start from it: every file must exist, and the states must fit
-// the specification. It fills in the key groups that the program has left open.
+// the specification. It fills in the key groups that the program has not set.
 func (s *Services) restore(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (out *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	from.Path = strings.TrimSuffix(from.Path, "/"+storage.MetadataName)
 	what := "the job cannot begin from " + from.Path
@@ -124,8 +124,8 @@ func units(sinks []*holdfastv1.SinkSnapshot) (n int) {
 	return n
 }
 
-// dispose deletes a savepoint and counts its files. A checkpoint is deleted too, once its job has ended and nobody
-// needs it.
+// dispose deletes a savepoint and returns the number of its files. It can also delete a checkpoint, once its job has ended and
+// nobody needs it.
 func (s *Services) dispose(ctx context.Context, path string) (uint32, *holdfastv1.Error) {
 	path = strings.TrimSuffix(path, "/"+storage.MetadataName)
 	what := "the savepoint " + path + " cannot be deleted"

@@ -121,7 +121,7 @@ func (j *jobService) beginSavepoint(ctx context.Context, job string, c *internal
 }
 
 // begunSavepoint builds the response to a savepoint request made at askedMs. If the savepoint uses an older checkpoint, the
-// response has its age.
+// response includes that checkpoint's age.
 func (j *jobService) begunSavepoint(job string, n uint64, askedMs int64) *holdfastv1.TriggerSavepointResponse {
 	out := &holdfastv1.TriggerSavepointResponse{OperationId: operationID(job, n), CheckpointId: n}
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -132,7 +132,7 @@ func (j *jobService) begunSavepoint(job string, n uint64, askedMs int64) *holdfa
 	return out
 }
 
-// awaitDecided waits until a pending checkpoint of a job is decided. It returns false if ctx ends first.
+// awaitDecided waits until a pending checkpoint of a job has completed or been aborted. It returns false if ctx ends first.
 func (j *jobService) awaitDecided(ctx context.Context, job, checkpoint string, changes <-chan struct{}) bool {
 	n, err := strconv.ParseUint(checkpoint, 10, 64)
 	for {

@@ -61,7 +61,7 @@ func (j *jobService) Seek(ctx context.Context, r *holdfastv1.SeekRequest) (*hold
 	}
 }
 
-// The method sought waits until the source is moved, that is, until the checkpoint at which the job pauses has completed.
+// `sought` waits until the seek has taken effect, that is, until the checkpoint at which the job pauses has completed.
 func (j *jobService) sought(ctx context.Context, job string, checkpoint uint64, changes <-chan struct{}, from, to []*holdfastv1.Position) (*holdfastv1.SeekResponse, error) {
 	if checkpoint == 0 {
 		return &holdfastv1.SeekResponse{Splits: soughtSplits(from, to)}, nil
@@ -103,7 +103,8 @@ func soughtSplits(from, to []*holdfastv1.Position) (out []*holdfastv1.SeekSplit)
 	return out
 }
 
-// findOffsets asks a process of the job, on whichever node it is connected. Numeric offsets need no process.
+// findOffsets asks one of the job's processes to look up the offsets, whichever node that process is connected to. Numeric offsets
+// need no lookup.
 func (j *jobService) findOffsets(ctx context.Context, job string, r *holdfastv1.SeekRequest) ([]*holdfastv1.Position, error) {
 	ask := &internalv1.FindOffsetsRequest{JobId: job, OperatorUid: r.Source, To: r.To}
 	asked, cancel := context.WithTimeout(ctx, findWait)

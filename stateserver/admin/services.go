@@ -26,7 +26,7 @@ type Config struct {
 	States *hosting.States
 	// Storages opens the directories of checkpoints and savepoints. It is nil if this node has no checkpoint storage.
 	Storages *storage.Registry
-	// Connectors validate sinks, and Publishers read their waiting output.
+	// Connectors validate sinks, and Publishers read the sinks' pending output.
 	Connectors *connector.Table
 	Publishers *output.Publishers
 	// Limits holds the limits that are announced to workers.
@@ -42,13 +42,13 @@ type Config struct {
 	ShortOf func(m *coordinator.View, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int)
 	// DescribeFlow adds the throughput of subtasks to the description of a job. It works only on the leader.
 	DescribeFlow func(m *coordinator.View, d *holdfastv1.JobDescription)
-	// History has the last hour of each job.
+	// History holds the last hour of each job's history.
 	History *history.Store
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
 	// KeepState is how long the state of a cancelled or failed job is kept.
 	KeepState time.Duration
-	// FindOffsets asks a process whose stream is on this node where a source continues.
+	// FindOffsets looks up the offsets at which a source should continue. It asks a process that is connected to this node.
 	FindOffsets func(ctx context.Context, r *internalv1.FindOffsetsRequest) (*internalv1.FindOffsetsResponse, error)
 	// Inspect returns what programs have reported to this node.
 	Inspect func(ctx context.Context, r *internalv1.InspectRequest) *internalv1.InspectResponse
@@ -88,7 +88,7 @@ func (s *Services) Register(g grpc.ServiceRegistrar) {
 // Jobs returns the job service, for calls that the leader makes itself.
 func (s *Services) Jobs() holdfastv1.JobServiceServer { return &jobService{s: s} }
 
-// FindJob asks the leader for the job with a name, and returns an error if there is none.
+// FindJob asks the leader for the job with the given name, and returns an error if there is none.
 func (s *Services) FindJob(ctx context.Context, job string) (string, error) {
 	return (&jobService{s: s}).find(ctx, job)
 }

@@ -79,7 +79,7 @@ func (j *jobService) DiscardOutput(ctx context.Context, r *holdfastv1.DiscardOut
 	return &holdfastv1.DiscardOutputResponse{}, nil
 }
 
-// asked returns the job that a call is about, and the request id that makes the call idempotent.
+// `asked` returns the job that a call is about, and the request id that makes the call idempotent.
 func (j *jobService) asked(ctx context.Context, job, given string) (id, request string, err error) {
 	if request, err = requestID(given); err != nil {
 		return "", "", err
@@ -104,7 +104,7 @@ func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfas
 	return k, nil
 }
 
-// redirected returns a sink with the changes of a request.
+// `redirected` returns the sink k with the request's changes applied.
 func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, version uint32) (*holdfastv1.SinkSpec, *holdfastv1.Error) {
 	invalid := func(field, format string, args ...any) *holdfastv1.Error {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf(format, args...), "field", field)
@@ -137,7 +137,8 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, versi
 	return k, nil
 }
 
-// admitSink validates a sink that comes from a redirection or a snapshot, and checks that the named job may use its secrets and places.
+// admitSink validates a sink that comes from a redirection or a snapshot, and checks that the named job may use its secrets and
+// locations.
 func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	if _, err := s.cfg.Connectors.CheckSink(k); err != nil {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "properties")

@@ -22,8 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Checkpoints and savepoints are read by their directory, without their job, by
-// whichever node is asked.
+// Checkpoints and savepoints are identified by their directory. Any node can read them, and their job need not exist.
 
 // DescribeSnapshot implements holdfastv1.StateService.
 func (t *stateService) DescribeSnapshot(ctx context.Context, r *holdfastv1.DescribeSnapshotRequest) (*holdfastv1.DescribeSnapshotResponse, error) {
@@ -39,7 +38,7 @@ func (t *stateService) DescribeSnapshot(ctx context.Context, r *holdfastv1.Descr
 	return &holdfastv1.DescribeSnapshotResponse{Snapshot: d}, nil
 }
 
-// open opens the named snapshot. The caller needs the role for the job that wrote it.
+// open opens the named snapshot. The caller needs the given role for the job that wrote it.
 func (t *stateService) open(ctx context.Context, path string, role access.Role) (*snapshots.Reader, error) {
 	path = strings.TrimSuffix(path, "/"+storage.MetadataName)
 	url, e := jobspec.Directory(path)
@@ -95,7 +94,7 @@ func (t *stateService) ReadSnapshot(r *holdfastv1.ReadSnapshotRequest, out grpc.
 	return nil
 }
 
-// sendEntries sends entries in messages of a bounded size, of which m is the first.
+// sendEntries sends entries in messages of a bounded size, starting with the message m.
 func sendEntries(es backend.Entries, r *holdfastv1.ReadSnapshotRequest, m *holdfastv1.ReadSnapshotResponse, send func(*holdfastv1.ReadSnapshotResponse) error) error {
 	wanted := map[string]bool{}
 	for _, k := range r.Keys {
@@ -204,7 +203,7 @@ func (t *stateService) VerifySnapshot(r *holdfastv1.VerifySnapshotRequest, out g
 	}}})
 }
 
-// subsumed returns an error if a snapshot is a checkpoint of this cluster that has been subsumed, in which case missing files are
+// `subsumed` returns an error if a snapshot is a checkpoint of this cluster that has been subsumed, in which case missing files are
 // expected. It returns nil if the files should exist, or if that is unknown.
 func (t *stateService) subsumed(ctx context.Context, m *holdfastv1.CheckpointMetadata) (e *holdfastv1.Error) {
 	if m.Kind != holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {

@@ -96,7 +96,7 @@ func (t *stateService) Scan(ctx context.Context, r *holdfastv1.ScanRequest) (*ho
 	return out, t.decode(r, out)
 }
 
-// decode replaces the entries of a page by readable ones.
+// `decode` replaces the entries of a page with their human-readable form.
 func (t *stateService) decode(r *holdfastv1.ScanRequest, page *holdfastv1.ScanResponse) error {
 	job, e := (&jobService{s: t.s}).describe(r.State.GetJob())
 	if e != nil {
@@ -191,13 +191,13 @@ func appendRow(out *holdfastv1.ScanResponse, row *internalv1.StateRow, keysOnly 
 	}
 }
 
-// repeats reports whether the last entry has the same key, as happens when a large list or map comes in parts.
+// `repeats` reports whether the last entry has the same key, as happens when a large list or map comes in parts.
 func repeats(entries []*holdfastv1.StateEntry, key []byte) bool {
 	n := len(entries)
 	return n > 0 && bytes.Equal(entries[n-1].Key, key)
 }
 
-// scanCursor is a place in a scan over all subtasks.
+// scanCursor is a position in a scan over all subtasks.
 type scanCursor struct {
 	subtask uint64
 	at      keyedstate.Cursor

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// withTraits returns a copy of a submitted specification that has the traits of this node's connectors, whatever traits the client has
-// sent. Below the cluster version of traits the copy has none, and may use only the connectors that nodes recognize by name.
+// withTraits returns a copy of a submitted specification that has the traits of this node's connectors, whatever traits the client
+// has sent. If the cluster version predates traits, the copy has none and may use only the connectors that nodes recognize by name.
 func (s *Services) withTraits(submitted *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	spec := proto.CloneOf(submitted)
 	for _, o := range spec.GetOperators() {

@@ -100,8 +100,8 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 	}, nil
 }
 
-// mayWrite authorizes writing a savepoint, which belongs to the job whose name it bears. A name that differs from its base's would
-// hand that job's sinks to the new job.
+// mayWrite authorizes writing a savepoint, which belongs to the job whose name it bears. If that name differs from the one in the
+// base snapshot, the new job would receive the sinks of the base's job.
 func mayWrite(ctx context.Context, job string, base *snapshots.Reader) *holdfastv1.Error {
 	if base != nil {
 		m := base.Metadata()
@@ -113,7 +113,7 @@ func mayWrite(ctx context.Context, job string, base *snapshots.Reader) *holdfast
 	return access.Require(ctx, access.RunJobs, job)
 }
 
-// addToDraft takes one message after the first.
+// addToDraft adds one request message, other than the first, to the draft.
 func addToDraft(d *snapshots.Draft, m *holdfastv1.WriteSnapshotRequest) error {
 	switch p := m.Part.(type) {
 	case *holdfastv1.WriteSnapshotRequest_Operator:
@@ -150,7 +150,7 @@ func checkDeclared(r *holdfastv1.ReadSnapshotRequest, was *holdfastv1.StateDescr
 	return e
 }
 
-// inParts cuts a list or map between its elements into parts of about the given size in bytes.
+// inParts splits a list or map at element boundaries into parts of about `size` bytes.
 func inParts(d *holdfastv1.StateDescriptor, value []byte, size int) (parts [][]byte) {
 	timed := d.GetTtl().GetTtlMs() > 0
 	isList, isMap := d.GetKind() == holdfastv1.StateKind_STATE_KIND_LIST, d.GetKind() == holdfastv1.StateKind_STATE_KIND_MAP

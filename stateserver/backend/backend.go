@@ -18,18 +18,17 @@ type Env struct {
 	Dir string
 	// CacheBytes limits the memory that the backend uses for all its states together. 0 means no limit.
 	CacheBytes int64
-	// Option returns a configuration value of the node, "" where none is set.
+	// Option returns the node's configuration value for the given key, or "" if none is set.
 	Option func(key string) string
 	Logger *slog.Logger
 	// Room is called before ReadSnapshot writes n bytes to Dir, and fails if the disk has no room for them.
 	// It may be nil.
 	Room func(ctx context.Context, n int) error
-	// Store has the node's copies of checkpoint files. It may be nil.
+	// Store holds the node's copies of checkpoint files. It may be nil.
 	Store *filestore.Store
 }
 
-// Factory makes the backend of a node. It runs once for each name, when the first
-// job needs it.
+// Factory makes the backend of a node. It runs once for each backend name, when the first job needs that backend.
 type Factory func(Env) (Backend, error)
 
 // Backend makes the working states of one node. Its methods may be called by many
@@ -41,7 +40,7 @@ type Backend interface {
 	// bounded number of entries in memory whatever the snapshot's size, and uses the disk only in a directory of its own. Errors:
 	// those of files, and ErrDamaged.
 	ReadSnapshot(ctx context.Context, spec Spec, files Files, handles []*holdfastv1.StateHandle) (Entries, error)
-	// Close ends the backend. Every State is closed by then.
+	// Close shuts the backend down. Every State has been closed by then.
 	Close() error
 }
 
@@ -55,12 +54,11 @@ type Evicter interface {
 type Spec struct {
 	// Name identifies the attempt on this node. It consists of letters, digits and dashes.
 	Name string
-	// Space has the key groups of the subtask, its limits, and each state with its
-	// number, kind and type.
+	// Space describes the subtask's key groups and limits, and the number, kind and type of each state.
 	Space keyedstate.SpaceConfig
-	// Room is called before the State writes n bytes to the disk. It waits while the node has no room, and
-	// fails if the State is to be closed meanwhile. It may be nil. Files count for the job if they are in a
-	// directory of Env.Dir whose name begins with Name.
+	// Room is called before the State writes n bytes to the disk. It waits while the node has no room, and fails if the State is to
+	// be closed meanwhile. It may be nil. Files are charged to the job if they are in a directory of Env.Dir whose name begins with
+	// Name.
 	Room func(n int) error
 	// Yield is called between the steps of work that can wait, such as a compaction. It pauses for a bounded time while the job takes a
 	// checkpoint. It may be nil.
@@ -72,21 +70,19 @@ type Spec struct {
 // State is the working state of one attempt of a subtask, or of a subtask without checkpoints. Its owner calls one method at a time; only
 // Bytes may be called from any goroutine. Meanwhile another goroutine may use the snapshot that Cut returned.
 type State interface {
-	// Apply applies the sections in order, as one change: on an error nothing has
-	// happened. Input is only borrowed. Errors: those of keyed.Store.Apply; any
-	// other one means that the state is lost, and its owner closes it. nowMs is the
+	// Apply applies the sections in order, as one change: on an error nothing has happened. Apply does not retain its input. It may
+	// return the errors of keyed.Store.Apply. Any other error means that the state is lost, and its owner closes it. nowMs is the
 	// time by which entries with a TTL expire.
 	Apply(sections []keyedstate.Section, nowMs int64) error
 	// Get is like keyed.Store.Get on this state.
 	Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error
-	// Scan is keyed.Store.Scan on this state: a page of one named state in the order
-	// of key group and key.
+	// Scan is like keyed.Store.Scan on this state. It returns a page of one named state, ordered by key group and key.
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 	// Bytes returns the size of the keys and values of a named state, and its number of entries. A backend may estimate them; the
 	// suite in backendtest allows an error of 25 %.
 	Bytes(stateID uint32) (bytes, entries int64, err error)
 	// Cut returns a snapshot of the current state, which later changes do not affect. Its duration may depend only on what changed
-	// since the last cut, and should be under a millisecond. At most one snapshot is open, until Release. The parameter checkpoint
+	// since the last cut, and should be under a millisecond. At most one snapshot is open, until Release. The parameter `checkpoint`
 	// is the checkpoint's id, or 0 for the final state of a finished subtask. There may be several cuts for the same checkpoint.
 	Cut(checkpoint uint64) (Snapshot, error)
 	// Load adds entries to a state that so far has only been filled by Load. It skips entries outside the state's key groups. The
@@ -102,7 +98,7 @@ type State interface {
 
 // InMemory is a State that takes memory of its own, beyond Env.CacheBytes. The node charges it to the job.
 type InMemory interface {
-	// OnResize is called once, before anything else. The state calls the function resized with its size in bytes whenever that size
+	// OnResize is called once, before anything else. The state calls the function `resized` with its size in bytes whenever that size
 	// has changed. An error from that function ends Restore and Load. Apply ignores the error, since the owner will not call Apply
 	// again.
 	OnResize(resized func(bytes int64) error)
@@ -112,11 +108,11 @@ type InMemory interface {
 type Snapshot interface {
 	// Write writes the snapshot, and returns its parts in the order in which Restore needs them. After an error it may be called
 	// again until Release, and writes the same snapshot even if the state has changed; files committed by a failed call are
-	// orphans. The parameter base is the newest completed checkpoint that this State wrote or was restored from, or nil. With a
-	// base, Write need write only the changes, and may reuse the base's parts. The flag incremental is the job's setting; if it is
+	// orphans. The parameter `base` is the newest completed checkpoint that this State wrote or was restored from, or nil. With a
+	// base, Write need write only the changes, and may reuse the base's parts. The flag `incremental` is the job's setting; if it is
 	// false, a backend writes everything.
 	Write(ctx context.Context, files Files, base *Base, incremental bool) ([]*holdfastv1.StateHandle, error)
-	// Release ends the snapshot, written or not.
+	// Release frees the snapshot, whether or not it was written.
 	Release()
 }
 
@@ -136,12 +132,12 @@ type Base struct {
 
 // Files is the checkpoint storage as one subtask sees it in one checkpoint.
 type Files interface {
-	// Create begins a file. The flag shared is set if later checkpoints may reuse the file. The parameter name becomes the handle's
+	// Create begins a file. The flag `shared` is set if later checkpoints may reuse the file. The parameter `name` becomes the handle's
 	// name; the file's own name includes the fencing token, so that no two attempts write the same file. If the storage has no
 	// files (jobmanager), or the content is small, the handle from Commit holds the bytes inline.
 	Create(ctx context.Context, name, format string, shared bool) (Writer, error)
-	// Open reads a part. If the file's size or hash differs from the handle's, the reader returns an error that names the file
-	// instead of io.EOF.
+	// Open opens one part of a snapshot for reading. If the file's size or hash differs from the handle's, the reader returns an
+	// error that names the file instead of io.EOF.
 	Open(ctx context.Context, h *holdfastv1.StateHandle) (io.ReadCloser, error)
 }
 

@@ -9,7 +9,8 @@ import (
 
 // The interfaces in this file are optional. They keep costs independent of the size of a state; see LARGE-STATE.md.
 
-// SourcedFiles is a Files that can be read by range, and perhaps from other nodes. It stays usable after the call that it was given to.
+// SourcedFiles is a Files that can be read by range, and perhaps from other nodes. It stays usable after the call that received it
+// has returned.
 type SourcedFiles interface {
 	Files
 	Sources() filestore.Sources
@@ -18,7 +19,7 @@ type SourcedFiles interface {
 // Viewer is a Backend that can look keys up in a snapshot without reading all of it.
 type Viewer interface {
 	// View opens a snapshot as a State that supports only Get, Scan and Close. ctx bounds the opening, and spec.Lifetime the reads.
-	// A read does not wait for an unreachable storage. It fails, and so does every later one.
+	// A read does not wait for an unreachable storage. Instead the read fails, and so does every later read.
 	View(ctx context.Context, spec Spec, files Files, handles []*holdfastv1.StateHandle) (State, error)
 }
 
@@ -42,16 +43,16 @@ type EarlyUploader interface {
 	UploadEarly(files EarlyFiles)
 }
 
-// EarlyFiles creates files that any later checkpoint of the same attempt may name.
+// EarlyFiles creates files that any later checkpoint of the same attempt may refer to.
 type EarlyFiles interface {
 	Files
-	// Delete deletes such a file. No completed or pending checkpoint may name it.
+	// Delete deletes a file that was created through this interface. No completed or pending checkpoint may refer to the file.
 	Delete(ctx context.Context, h *holdfastv1.StateHandle) error
 }
 
 // Maintainer is a State that has work to do even when no changes arrive, such as removing expired entries.
 type Maintainer interface {
-	// Maintain works for a few milliseconds, and reports whether more work is due. The owner calls it about once a second, and more often
-	// while it returns true. If the work fails, the state is lost and its next call says so.
+	// Maintain works for a few milliseconds, and reports whether more work is due. The owner calls it about once a second, and more
+	// often while it returns true. If the work fails, the state is lost and the next call on the State returns an error.
 	Maintain(nowMs int64) (more bool)
 }

@@ -15,8 +15,8 @@ const Memory = "memory"
 // nameRE matches the backend names that a job's specification can use.
 var nameRE = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
-// Registry has the factories of a daemon by name. A daemon has one and fills it
-// before it starts; it may be used by several goroutines.
+// Registry holds a daemon's backend factories by name. A daemon has one Registry, and fills it before starting. A Registry is safe
+// for concurrent use.
 type Registry struct {
 	mu        sync.RWMutex
 	factories map[string]Factory
@@ -62,8 +62,7 @@ func (r *Registry) add(name string, put func()) error {
 	return nil
 }
 
-// Lookup finds a factory by name or alias. The error lists the names that there
-// are.
+// Lookup finds a factory by name or alias. The error lists the registered names.
 func (r *Registry) Lookup(name string) (Factory, error) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

@@ -42,7 +42,7 @@ func NewSet(registry *Registry, env Env) (*Set, error) {
 // Names lists the backends that a job can use on this node, apart from Memory.
 func (s *Set) Names() []string { return s.registry.Names() }
 
-// Get returns a backend and makes it, and its directory, if it is not there yet.
+// Get returns the named backend. It creates the backend and its directory on first use.
 func (s *Set) Get(name string) (Backend, error) {
 	name = s.registry.Canonical(name)
 	factory, err := s.registry.Lookup(name)
@@ -91,7 +91,7 @@ func (s *Set) Evict() {
 	}
 }
 
-// Close closes every backend that was made. Every State is closed by then.
+// Close closes every backend that was created. Every State has been closed by then.
 func (s *Set) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

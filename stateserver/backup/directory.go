@@ -21,11 +21,11 @@ const (
 	nameLayout   = "backup-20060102T150405.000Z"
 	snapshotFile = "cluster.snap"
 	manifestFile = "backup.json"
-	// maxManifestBytes is room for the savepoints of 50,000 jobs.
+	// maxManifestBytes limits the size of a manifest. It is enough for the savepoints of 50,000 jobs.
 	maxManifestBytes = 16 << 20
 )
 
-// backup is one directory. Its exported fields are its manifest.
+// `backup` represents the directory of one backup. Its exported fields form its manifest.
 type backup struct {
 	name     string
 	began    time.Time
@@ -43,7 +43,7 @@ type savepoint struct {
 	Error string `json:"error,omitempty"`
 }
 
-// lacks describes the missing savepoints, or returns "".
+// `lacks` describes the backup's missing savepoints, or returns "" if none are missing.
 func (b *backup) lacks() string {
 	failed := slices.DeleteFunc(slices.Clone(b.Savepoints), func(s savepoint) bool { return s.Path != "" })
 	if len(failed) == 0 {
@@ -56,7 +56,7 @@ func complete(all []*backup) []*backup {
 	return slices.DeleteFunc(slices.Clone(all), func(b *backup) bool { return !b.complete })
 }
 
-// directory has the backups of this cluster.
+// `directory` is the storage directory that holds this cluster's backups.
 type directory struct{ storage.Storage }
 
 func (s *Schedule) open(ctx context.Context) (directory, error) {
@@ -115,7 +115,7 @@ func (d directory) readManifest(ctx context.Context, b *backup) error {
 	return err
 }
 
-// put writes a file whole, or not at all.
+// `put` writes a file atomically.
 func (d directory) put(ctx context.Context, name string, fill func(io.Writer) error) error {
 	w, err := d.Create(ctx, name)
 	if err != nil {
@@ -135,7 +135,7 @@ func (d directory) remove(ctx context.Context, b *backup) error {
 	return d.removeFiles(ctx, b.name)
 }
 
-// removeFiles deletes the files of a backup, and leaves those that somebody else has put beside them.
+// removeFiles deletes the files of a backup, but leaves any other files in its directory.
 func (d directory) removeFiles(ctx context.Context, name string) error {
 	_, _, err := storage.DeleteOwn(ctx, storage.Sub(d, name), "", isBackupFile)
 	return err

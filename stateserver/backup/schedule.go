@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// lookEvery is how often a node checks whether it leads and a backup is due.
+	// lookEvery is how often a node checks whether it is the leader and a backup is due.
 	lookEvery = 200 * time.Millisecond
 	// firstRetry is the first pause after a failure. It doubles with each further failure, up to lastRetry or the interval.
 	firstRetry, lastRetry = time.Second, 5 * time.Minute
@@ -34,27 +34,27 @@ type Jobs interface {
 // Config holds the settings and dependencies of a Schedule.
 type Config struct {
 	Settings config.Backup
-	// Storages opens the directory. It is nil if the node has no checkpoint storage.
+	// Storages opens the backup directory. It is nil if the node has no checkpoint storage.
 	Storages *storage.Registry
 	Jobs     Jobs
-	// Leads reports whether this node leads and has applied all that was committed before.
+	// Leads reports whether this node is the leader and has applied all previously committed entries.
 	Leads  func() bool
 	Logger *slog.Logger
 }
 
-// Schedule writes backups while its node leads. It is safe for concurrent use.
+// Schedule writes backups while its node is the leader. It is safe for concurrent use.
 type Schedule struct {
 	cfg  Config
 	node *link.Node
 
 	mu sync.Mutex
-	// status covers the current leadership. It is zero on followers.
+	// `status` describes backups during this node's current term as leader. It is zero on followers.
 	status status
 }
 
 type status struct {
 	newest, next time.Time
-	// began is when the current backup began, or zero if none is being written.
+	// `began` is the start time of the current backup, or zero if none is being written.
 	began   time.Time
 	problem string
 }
@@ -62,13 +62,13 @@ type status struct {
 // New creates the backup schedule of a node. Call Run to start it.
 func New(node *link.Node, cfg Config) *Schedule { return &Schedule{cfg: cfg, node: node} }
 
-// The function after returns the first scheduled time that is later than t.
+// The function `after` returns the first scheduled time that is later than t.
 func after(s config.Backup, t time.Time) time.Time {
 	since := t.Sub(time.Unix(0, 0).Add(s.Offset%s.Interval-s.Interval)) % s.Interval
 	return t.Add(s.Interval - since)
 }
 
-// Run writes backups whenever this node leads, until ctx ends.
+// Run writes backups whenever this node is the leader. It returns when ctx ends.
 func (s *Schedule) Run(ctx context.Context) {
 	if s.cfg.Settings.Directory == "" {
 		return
@@ -84,7 +84,7 @@ func (s *Schedule) Run(ctx context.Context) {
 	}
 }
 
-// The function until waits for a condition. It returns false if ctx ends first.
+// The function `until` waits for a condition. It returns false if ctx ends first.
 func until(ctx context.Context, done func() bool) bool {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -97,7 +97,7 @@ func until(ctx context.Context, done func() bool) bool {
 	return ctx.Err() == nil
 }
 
-// lead keeps the schedule until ctx ends.
+// `lead` writes backups on schedule until ctx ends.
 func (s *Schedule) lead(ctx context.Context) {
 	retry := firstRetry
 	for until(ctx, func() bool { return !s.node.Now().Before(s.now().next) }) {
@@ -120,7 +120,7 @@ func (s *Schedule) lead(ctx context.Context) {
 	}
 }
 
-// step writes a backup if one is due, and schedules the next. The result problem describes the savepoints that a completed backup
+// step writes a backup if one is due, and schedules the next. The result `problem` describes the savepoints that a completed backup
 // lacks.
 func (s *Schedule) step(ctx context.Context) (problem string, err error) {
 	dir, err := s.open(ctx)
@@ -187,7 +187,7 @@ func (s *Schedule) now() status {
 	return s.status
 }
 
-// problem returns why the schedule is not met, including when an overdue backup is still being written.
+// `problem` returns why backups are behind schedule. An overdue backup that is still being written counts as a problem.
 func (s *Schedule) problem() string {
 	st := s.now()
 	if st.problem == "" && !st.began.IsZero() {
@@ -196,7 +196,7 @@ func (s *Schedule) problem() string {
 	return st.problem
 }
 
-// List answers ClusterService.ListBackups, on the leader.
+// List serves ClusterService.ListBackups. It runs on the leader.
 func (s *Schedule) List(ctx context.Context) *holdfastv1.ListBackupsResponse {
 	out := &holdfastv1.ListBackupsResponse{Directory: s.cfg.Settings.Directory}
 	if out.Directory == "" {

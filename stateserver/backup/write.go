@@ -25,7 +25,7 @@ const savepointsAtOnce = 4
 func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b *backup, err error) {
 	b = &backup{name: began.UTC().Format(nameLayout), began: began, complete: true, Savepoints: []savepoint{}}
 	if b.Bytes, err = s.writeSnapshot(ctx, dir, b.name+"/"+snapshotFile); err != nil {
-		_ = dir.removeFiles(ctx, b.name) // at most an empty directory, and the storage has just failed
+		_ = dir.removeFiles(ctx, b.name) // at most an empty directory is left, and the storage has just failed anyway
 		return nil, err
 	}
 	jobs := s.jobsOnHosts()
@@ -69,7 +69,7 @@ func (s *Schedule) writeSnapshot(ctx context.Context, dir directory, name string
 			_, err = io.Copy(w, file)
 		}
 		if copied.err != nil {
-			return copied.err // report the write error, not the reader's consequent one
+			return copied.err // report the write error, not the read error that it caused
 		}
 		return err
 	})
@@ -104,7 +104,7 @@ func (s *Schedule) jobsOnHosts() (jobs []*holdfastv1.JobSummary) {
 	return jobs
 }
 
-// savepoint takes a savepoint and waits for it, at most for the job's checkpoint timeout.
+// `savepoint` takes a savepoint of a job. It waits for at most the job's checkpoint timeout.
 func (s *Schedule) savepoint(ctx context.Context, job, directory string) (path string, err error) {
 	begun, err := s.cfg.Jobs.TriggerSavepoint(ctx, &holdfastv1.TriggerSavepointRequest{Job: job, Directory: directory})
 	if err != nil {
@@ -139,7 +139,7 @@ func (s *Schedule) prune(ctx context.Context, dir directory, newest *backup, oth
 	return nil
 }
 
-// needed reports whether a job has begun from a savepoint and still depends on it.
+// `needed` reports whether a job has started from the savepoint and still depends on it.
 func (s *Schedule) needed(sp savepoint) (yes bool) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		yes = sp.Path != "" && view.SnapshotNeeded(sp.Path, "") != nil
@@ -147,8 +147,8 @@ func (s *Schedule) needed(sp savepoint) (yes bool) {
 	return yes
 }
 
-// unwanted returns those of the older backups that are incomplete or beyond the retained number. The list must be sorted newest
-// first. A job's last savepoint is kept as long as newer backups fail to get one.
+// `unwanted` returns the older backups that are incomplete or exceed the retention count. The list must be sorted newest first. A
+// job's last savepoint is kept as long as newer backups fail to get one.
 func unwanted(newest *backup, others []*backup, retained int) (out []*backup) {
 	lacking := map[string]bool{}
 	for _, sp := range newest.Savepoints {
@@ -162,7 +162,7 @@ func unwanted(newest *backup, others []*backup, retained int) (out []*backup) {
 			}
 		}
 		switch {
-		case b.began.After(newest.began): // another leader's, perhaps unfinished
+		case b.began.After(newest.began): // written by another leader, and perhaps unfinished
 		case b.complete && (retained > 1 || last):
 			retained--
 		default:

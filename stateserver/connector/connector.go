@@ -15,12 +15,12 @@ import (
 // Spec is a job's description of one source or sink.
 type Spec struct {
 	Connector string
-	// Topics are Kafka topics, a table, or URLs of files.
+	// Topics lists Kafka topics, a table, or file URLs, depending on the connector.
 	Topics []string
 	// Properties may refer to secrets.
 	Properties map[string]string
-	// RowType has the fields of the type into which a program reads the rows of a source, in the notation of columns. It may be
-	// empty.
+	// RowType lists the fields of the type into which a program reads the source's rows. It uses the same notation as declared
+	// columns, and may be empty.
 	RowType string
 }
 
@@ -31,18 +31,18 @@ type Place struct {
 	Write bool
 }
 
-// Needs are the secrets and places that a node uses for a source or sink.
+// Needs lists the secrets and locations that a node uses for a source or sink.
 type Needs struct {
-	// Secrets are written env:NAME or file:NAME.
+	// Each secret has the form env:NAME or file:NAME.
 	Secrets []string
 	Places  []Place
 }
 
 // Kind is the common part of sources and sinks.
 type Kind interface {
-	// Settings returns pointers to the tagged structs that describe the properties, for the reference page.
+	// Settings returns pointers to the tagged structs that describe the properties. The reference page is generated from them.
 	Settings() []any
-	// Check validates a specification without any I/O, and returns the places that it uses.
+	// Check validates a specification without any I/O, and returns the locations that the specification uses.
 	Check(Spec, *Env) ([]Place, error)
 }
 
@@ -61,7 +61,7 @@ type Sink interface {
 	Kind
 	// Traits is like [Source.Traits]. Every sink except Kafka's is gathered.
 	Traits(Spec) *holdfastv1.SinkTraits
-	// Open returns the target of one sink id. It need not connect yet.
+	// Open returns the target of one sink id. The target need not be connected yet.
 	Open(context.Context, Assignment, Spec, *Env) (publish.Target, error)
 }
 
@@ -76,7 +76,7 @@ type DirectOptions struct {
 	Guarantee sink.DeliveryGuarantee
 	// MayUse returns an error unless the job may use the places and the secrets of the sink. The sink calls it before any I/O.
 	MayUse func([]Place) error
-	// Stop ends the job's program, after an error that is not the fault of a single record.
+	// Stop ends the job's program. The sink calls it after an error that is not the fault of a single record.
 	Stop func(error)
 	Log  *slog.Logger
 }
@@ -84,7 +84,7 @@ type DirectOptions struct {
 // Encode replaces the rows in a record's key and value with their encoding. It may be called concurrently.
 type Encode func(*sink.Record) error
 
-// Prober is a sink that looks at its target when a job is submitted (rule K9).
+// Prober is a sink that probes its target when a job is submitted (rule K9).
 type Prober interface {
 	// Probe returns an error if the target is reachable and cannot take the sink's output.
 	Probe(context.Context, Spec, *Env) error
@@ -96,7 +96,7 @@ type Appender interface {
 	Appends(context.Context, Spec, *Env) bool
 }
 
-// Backlog is a sink with output that is not published yet.
+// Backlog describes a sink that has unpublished output.
 type Backlog struct {
 	Spec
 	// Oldest is the first checkpoint whose output may be waiting.

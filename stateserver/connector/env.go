@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Env is a connector's only way to the node's secrets, sockets and files.
+// Env provides a connector's only access to the node's secrets, sockets and files.
 type Env struct {
 	Secrets Secrets
-	// Roots are the directories of connector.allowed-roots, and Storages has their schemes.
+	// Roots lists the directories in connector.allowed-roots, and Storages provides the storage for their URL schemes.
 	Roots    storage.Roots
 	Storages *storage.Registry
 	// TempDir is a local directory for buffers.
@@ -58,7 +58,7 @@ func checkAddress(resolved string) error {
 	return nil
 }
 
-// HTTPClient returns a client that connects by [Env.Dial], and follows no redirect to another server.
+// HTTPClient returns a client that connects through [Env.Dial], and follows no redirect to another server.
 func (e *Env) HTTPClient() *http.Client {
 	e.once.Do(func() {
 		transport := &http.Transport{DialContext: e.Dial, IdleConnTimeout: time.Minute}
@@ -108,5 +108,5 @@ func (e *Env) locate(url string) (root, dir storage.Location, err error) {
 	return root, dir, nil
 }
 
-// dotted reports whether any element of a relative path begins with a dot.
+// `dotted` reports whether any element of a relative path begins with a dot.
 func dotted(rel string) bool { return strings.Contains("/"+rel, "/.") }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// policyPrefix begins the keys of [PolicySettings].
+// policyPrefix is the common prefix of the keys of [PolicySettings].
 const policyPrefix = "rejected-rows."
 
 // PolicySettings are properties of every exactly-once sink. They apply if the job skips failed records or keeps them as dead letters.

@@ -7,7 +7,8 @@ func (e *Env) Registry() registry.Env {
 	return registry.Env{HTTP: e.HTTPClient(), Resolve: e.Secrets.Resolve}
 }
 
-// RegistryPlaces returns the places of a format whose registry has the URL, which is empty if there is none.
+// RegistryPlaces returns the locations that a format uses, given its registry's URL. The URL is empty if the format has no
+// registry.
 func RegistryPlaces(url string, registers bool) []Place {
 	if url == "" {
 		return nil

@@ -17,7 +17,7 @@ import (
 // secretPrefix is the prefix of the environment variables that a job may refer to.
 const secretPrefix = "HOLDFAST_SECRET_"
 
-// maxSecretBytes bounds a file that a property names.
+// maxSecretBytes is the maximum size of a secret file that a property refers to.
 const maxSecretBytes = 64 << 10
 
 // Secrets resolves references to secrets in properties. A job's submitter chooses both the references and the servers that receive
@@ -52,7 +52,7 @@ func checkVariable(name string) error {
 	return nil
 }
 
-// file reads a file below the directory. Symbolic links must not lead out of the directory.
+// `file` reads a file under the secrets directory. Symbolic links must not lead out of that directory.
 func (r Secrets) file(name string) (string, error) {
 	if r.Directory == "" {
 		return "", errors.New("this node allows no secret files: sink.secrets.directory is not set")
@@ -84,7 +84,7 @@ func (r Secrets) file(name string) (string, error) {
 	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
 }
 
-// Named lists the secrets that properties refer to, each as env:NAME or file:NAME, with NAME relative to the directory.
+// Named lists the secrets that properties refer to, each as env:NAME or file:NAME, with NAME relative to the secrets directory.
 func (r Secrets) Named(properties map[string]string) (secrets []string) {
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		for _, m := range settings.SecretReference.FindAllStringSubmatch(properties[name], -1) {

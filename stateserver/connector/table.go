@@ -68,7 +68,7 @@ func find[K Kind](kinds map[string]K, name string) (K, error) {
 	return k, nil
 }
 
-// CheckSource validates a source, and returns its places.
+// CheckSource validates a source, and returns the locations that it uses.
 func (t *Table) CheckSource(spec Spec) ([]Place, error) {
 	k, err := find(t.Sources, spec.Connector)
 	if err != nil {
@@ -82,7 +82,7 @@ func sinkSpec(k *holdfastv1.SinkSpec) Spec {
 	return Spec{Connector: k.GetConnector(), Topics: k.GetTopics(), Properties: WithoutPolicy(k.GetProperties())}
 }
 
-// CheckSink validates an exactly-once sink, and returns its places.
+// CheckSink validates an exactly-once sink, and returns the locations that it uses.
 func (t *Table) CheckSink(spec *holdfastv1.SinkSpec) ([]Place, error) {
 	k, err := find(t.Sinks, spec.GetConnector())
 	if err != nil {
@@ -101,7 +101,8 @@ func (t *Table) CheckSink(spec *holdfastv1.SinkSpec) ([]Place, error) {
 	return places, nil
 }
 
-// NeedsOf returns what a node would use to publish a sink. An invalid sink has no places, because [Table.CheckSink] refuses it.
+// NeedsOf returns the secrets and locations that a node would use to publish a sink. It returns no locations for an invalid sink,
+// because [Table.CheckSink] refuses such a sink.
 func (t *Table) NeedsOf(spec *holdfastv1.SinkSpec) Needs {
 	if !Published(spec) {
 		return Needs{}
@@ -126,7 +127,7 @@ func (t *Table) Probe(ctx context.Context, spec *holdfastv1.SinkSpec) error {
 	return p.Probe(ctx, sinkSpec(spec), t.Env)
 }
 
-// Appends reports whether the target of a valid sink has rows that the sink will not replace. The result known is false if the
+// Appends reports whether the target of a valid sink has rows that the sink will not replace. The result `known` is false if the
 // sink's connector cannot tell.
 func (t *Table) Appends(ctx context.Context, spec *holdfastv1.SinkSpec) (yes, known bool) {
 	a, ok := t.Sinks[spec.GetConnector()].(Appender)

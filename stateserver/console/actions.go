@@ -27,18 +27,18 @@ const (
 type action struct {
 	name, button string
 	tone         tone
-	// offered reports whether the header of a job has the button.
+	// `offered` reports whether the job's header shows the action's button.
 	offered  func(*job) bool
 	question func(*job) (block, error)
-	// The function do performs the action, and returns the id of the operation that it started, if any. Otherwise the user is sent
-	// to the action's tab, which shows the text in the field done.
+	// The function `do` performs the action, and returns the id of the operation that it started, if any. Otherwise the user is sent
+	// to the action's tab, which shows the text in the field `done`.
 	do        func(j *job, request string) (operation string, err error)
 	tab, done string
 }
 
 var jobActions = []*action{resumeAction, checkpointAction, savepointAction, rescaleAction, stopAction, cancelAction}
 
-// actionNamed returns the action with a name, or nil if there is none.
+// actionNamed returns the action with the given name, or nil if there is none.
 func actionNamed(name string) *action {
 	for _, a := range slices.Concat(jobActions, []*action{resolveAction, redirectAction, discardAction}) {
 		if a.name == name {
@@ -56,8 +56,8 @@ func actionPage(j *job, p *page) error {
 	return j.confirmation(p, rand.Text())
 }
 
-// confirmation asks the user to confirm. Its form names the request, so that repeated submissions act once, and the job id, so that
-// the action cannot hit a generation that the user has not seen.
+// `confirmation` renders the confirmation page. Its form includes the request id, so that repeated submissions act only once. It
+// also includes the job id, so that the action cannot affect a generation that the user has not seen.
 func (j *job) confirmation(p *page, request string) error {
 	p.Live, p.Job.Actions, p.Tabs = false, nil, nil
 	a := actionNamed(j.r.PathValue("action"))
@@ -107,8 +107,8 @@ func act(j *job, p *page) error {
 	return errAnswered
 }
 
-// receipt returns the query by which the next page says that an action was done. It is signed, so that a forged link cannot make
-// that claim.
+// `receipt` returns the URL query that makes the next page report a completed action. The query is signed, so that a forged link
+// cannot make that claim.
 func (j *job) receipt(a *action) string {
 	until := strconv.FormatInt(nowMs()+receiptLife.Milliseconds(), 10)
 	return "?" + url.Values{"done": {a.name}, "until": {until}, "receipt": {j.signReceipt(a, until)}}.Encode()
@@ -154,7 +154,7 @@ func directoryField(j *job) field {
 	}
 }
 
-// directory returns the form's directory as a URL.
+// `directory` returns the directory that was entered in the form, as a URL.
 func (j *job) directory() string {
 	dir := j.posted("directory")
 	if strings.HasPrefix(dir, "/") {

@@ -17,7 +17,7 @@ var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{"asset": assetPath}).ParseFS(files, "templates/*.html"))
 })
 
-// asset is a file that is served as it is.
+// `asset` is a static file.
 type asset struct {
 	contentType, version string
 	content              []byte
@@ -38,7 +38,7 @@ var assets = sync.OnceValue(func() map[string]asset {
 	return all
 })
 
-// assetPath changes with the content, so that browsers may keep it.
+// assetPath returns the URL of an asset. The URL changes with the content, so that browsers may cache it.
 func assetPath(name string) string { return "/assets/" + name + "?v=" + assets()[name].version }
 
 func serveAsset(w http.ResponseWriter, r *http.Request) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The plot of a chart, in the units of its view box, which templates/drawings.html has too.
+// The plot area of a chart, in the units of its view box. templates/drawings.html repeats these values.
 const (
 	plotLeft, plotRight = 62, 412
 	plotTop, plotBottom = 10, 140
@@ -18,18 +18,18 @@ type chart struct {
 	Title string
 	// Summary says in words what is drawn.
 	Summary string
-	// Peak names the highest point of a line.
+	// Peak is a label for the highest point of a line.
 	Peak string
 	// Levels are the grid lines of the vertical axis. Marks are the labels below the horizontal axis.
 	Levels []label
 	Marks  []mark
-	// Line and Area are paths.
+	// Line and Area are SVG paths.
 	Line, Area string
 	Bars       []bar
 	Events     []event
 }
 
-// event is a vertical line.
+// `event` is a vertical line that marks an event on a chart.
 type event struct {
 	X     int
 	Title string
@@ -47,7 +47,7 @@ type bar struct {
 	Tone                tone
 }
 
-// point is a value at a time, or of a checkpoint.
+// `point` is a value at a given time, or for a given checkpoint.
 type point struct {
 	at    int64
 	value float64
@@ -73,7 +73,7 @@ func (c *chart) scale(points []point, bytes bool, format func(float64) string) (
 	return y
 }
 
-// timeAxis is the time that a chart covers, in ms since 1970.
+// timeAxis is the time range that a chart covers, in ms since 1970.
 type timeAxis struct{ from, to int64 }
 
 func (a timeAxis) x(at int64) int {

@@ -84,7 +84,7 @@ func (j *job) checkpointTabs(current string) []link {
 		link{Text: "Summary", Path: "summary"}, link{Text: "Configuration", Path: "configuration"})
 }
 
-// ofCheckpoints makes one of Flink's four tabs.
+// ofCheckpoints returns the loader for one of the four checkpoint tabs, which mirror Flink's.
 func ofCheckpoints(tab string, fill func(*job, *page, *holdfastv1.ListCheckpointsResponse)) loader {
 	return ofJob("checkpoints", func(j *job, p *page) error {
 		p.SubTabs = j.checkpointTabs(tab)

@@ -1,5 +1,5 @@
-// Package console is the web console of a node: pages that the node renders from what its public services answer.
-// DESIGN.md says how.
+// Package console implements a node's web console. The node renders its pages from the responses of its public services. See
+// DESIGN.md.
 package console
 
 import (
@@ -22,19 +22,19 @@ type Guard interface {
 	Identify(ctx context.Context, c access.Credentials) (access.Identity, error)
 	// Allows decides which buttons are shown. The services authorize the actions themselves.
 	Allows(id access.Identity, role access.Role, job string) bool
-	// OIDC is the issuer at which people can sign in, if there is one.
+	// OIDC returns the issuer at which people can sign in, if there is one.
 	OIDC() (access.OIDC, bool)
 }
 
 // Config holds the settings and dependencies of a console.
 type Config struct {
-	// Conn reaches the public services of the node, for the caller of [access.WithCredentials].
+	// Conn is a connection to the node's public services. Its calls use the credentials from [access.WithCredentials].
 	Conn grpc.ClientConnInterface
 	// Guard is the guard of the same node.
 	Guard Guard
 	// NodeName is shown on every page.
 	NodeName string
-	// TLS says that browsers reach the console by HTTPS.
+	// TLS is set if browsers reach the console over HTTPS.
 	TLS bool
 	// Logger may be nil.
 	Logger *slog.Logger
@@ -51,7 +51,7 @@ type Console struct {
 	sessions *sessions
 	probes   probes
 	streams  atomic.Int32
-	// comparing is a semaphore that is held while two states are in memory.
+	// `comparing` is a semaphore that is held while two states are in memory.
 	comparing chan struct{}
 
 	open  context.Context

@@ -17,11 +17,11 @@ import (
 const (
 	maxComparedKeys  = 100_000
 	maxComparedBytes = 32 << 20
-	// differencesShown bounds the rows; all are counted.
+	// differencesShown limits the number of rows that are shown. All differences are still counted.
 	differencesShown = 200
 )
 
-// entryID tells the entries of a state apart.
+// entryID identifies an entry within a state.
 type entryID struct {
 	subtask uint32 // of an operator state
 	key     string
@@ -68,7 +68,7 @@ func diffPage(r *reader, p *page) error {
 	return nil
 }
 
-// whole reads a state into memory. It concatenates the parts of a large list or map.
+// `whole` reads an entire state into memory. It concatenates the parts of a large list or map.
 func (r *reader) whole(o origin) (contents, error) {
 	all, used := contents{}, 0
 	fits := func() bool { return len(all) <= maxComparedKeys && used <= maxComparedBytes }

@@ -16,7 +16,8 @@ import (
 // exportEntries is how many entries of an export are in memory at a time.
 const exportEntries = 5000
 
-// exporter writes entries in one format. The flags first and last say whether it must write the beginning and the end of the file.
+// exporter writes entries in one format. The flags `first` and `last` say whether it must write the beginning and the end of the
+// file.
 type exporter struct {
 	contentType string
 	write       func(w io.Writer, entries []entry, first, last bool) error
@@ -31,7 +32,7 @@ func exportState(r *reader, _ *page) error {
 	if !ok {
 		return refusal(http.StatusBadRequest, "A state is exported as csv or json.")
 	}
-	if r.r.Header.Get("Accept") == eventStream { // the live update of a page that explained why there is no file
+	if r.r.Header.Get("Accept") == eventStream { // this request is the live update of a page that explained why the export failed
 		return refusal(http.StatusNotAcceptable, "The export did not start. Reload this page to try again.")
 	}
 	begun := false
@@ -45,7 +46,7 @@ func exportState(r *reader, _ *page) error {
 			for i, e := range raw {
 				entries[i] = r.decode(e)
 			}
-			_ = http.NewResponseController(r.w).SetWriteDeadline(time.Now().Add(writeWait)) // a server without deadlines has none to move
+			_ = http.NewResponseController(r.w).SetWriteDeadline(time.Now().Add(writeWait)) // fails only if the server does not support deadlines
 			first := !begun
 			begun = true
 			return x.write(r.w, entries, first, next == "") == nil

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// highPressure is the share of a subtask's time, in percent, above which Flink calls back-pressure high.
+// highPressure is the share of a subtask's time, in percent, above which Flink rates back-pressure as high.
 const highPressure = 50
 
 // loadOf returns how the busiest subtask spends its time, or nil if no subtask measures that.
@@ -21,7 +21,7 @@ func loadOf(f jobview.Flow) *load {
 
 func waitShare(f jobview.Flow) int { return jobview.Percent(f.MostBackpressuredMs) }
 
-// pressure returns Flink's word for the back-pressure, and its tone.
+// `pressure` returns Flink's term for the level of back-pressure, and the tone in which to show it.
 func pressure(f jobview.Flow) (string, tone) {
 	switch {
 	case waitShare(f) > highPressure:
@@ -57,7 +57,7 @@ func watermarkCell(f jobview.Flow) cell {
 	return text(behind(*f.Watermark)).noted(eventTime(*f.Watermark))
 }
 
-// behind compares a watermark with the clock.
+// `behind` describes how far a watermark lags behind the clock.
 func behind(watermark int64) string {
 	switch now := nowMs(); {
 	case watermark == math.MaxInt64:

@@ -11,14 +11,14 @@ import (
 	"unicode/utf8"
 )
 
-// absent is shown for an unknown value.
+// `absent` is the text that is shown for an unknown value.
 const absent = "–"
 
 func text(s string) cell { return cell{Text: cmp.Or(s, absent)} }
 
 func textf(format string, args ...any) cell { return cell{Text: fmt.Sprintf(format, args...)} }
 
-// code returns a cell with a user's text.
+// `code` returns a cell that shows user-supplied text.
 func code(s string) cell {
 	if s == "" {
 		return text("")
@@ -31,7 +31,7 @@ func (c cell) noted(note string) cell {
 	return c
 }
 
-// known returns a cell of a value that may be absent.
+// `known` returns a cell for a value that may be nil.
 func known[T any](value *T, format func(T) string) cell {
 	if value == nil {
 		return text("")
@@ -39,7 +39,7 @@ func known[T any](value *T, format func(T) string) cell {
 	return text(format(*value))
 }
 
-// plain returns a user's text unchanged or, if it has invisible characters, quoted with escapes as on the command line.
+// `plain` returns a user's text unchanged or, if it has invisible characters, quoted with escapes as on the command line.
 func plain(s string) string {
 	if utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return s
@@ -47,7 +47,7 @@ func plain(s string) string {
 	return strconv.Quote(s)
 }
 
-// lines returns a message or a stack trace, with invisible characters escaped.
+// `lines` returns a message or a stack trace, with invisible characters escaped.
 func lines(s string) string {
 	var b strings.Builder
 	for _, r := range strings.ReplaceAll(s, "\r\n", "\n") {
@@ -60,7 +60,7 @@ func lines(s string) string {
 	return b.String()
 }
 
-// cut truncates a text to a maximum number of characters.
+// `cut` truncates s to at most `most` characters.
 func cut(s string, most int) string {
 	if utf8.RuneCountInString(s) <= most {
 		return s
@@ -98,7 +98,7 @@ func plural[T integer](n T, noun string) string {
 	return count(n) + " " + noun + "s"
 }
 
-// short formats a number with three significant digits.
+// `short` formats a number with three significant digits.
 func short(n float64) string {
 	for _, unit := range []string{"", " k", " M", " G"} {
 		if n < 999.5 {
@@ -150,7 +150,7 @@ func micros(us uint64) string {
 	return span(us / 1000)
 }
 
-// moment formats a time in UTC. Zero means that there is no time.
+// `moment` formats a time in UTC. Zero means that there is no time.
 func moment(ms int64) string {
 	if ms == 0 {
 		return absent
@@ -174,7 +174,7 @@ func eventTime(ms int64) string {
 	}
 }
 
-// word returns a value of an enumeration without its prefix.
+// `word` returns the name of an enum value without the given prefix.
 func word(value fmt.Stringer, prefix string) string {
 	return strings.ReplaceAll(strings.TrimPrefix(value.String(), prefix), "_", " ")
 }

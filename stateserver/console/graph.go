@@ -18,7 +18,7 @@ const (
 	// laneWidth is the room that an edge takes in a layer that it passes through.
 	laneWidth = 16
 	margin    = 12
-	// namesShown and nameLength bound what a box lists.
+	// namesShown and nameLength limit the number and the length of the names in a box.
 	namesShown, nameLength = 4, 21
 	// A drawing up to these widths is scaled down to fit. A wider one scrolls.
 	fitWidthAcross, fitWidthDown = 1300, 460
@@ -36,12 +36,12 @@ type drawing struct {
 
 type box struct {
 	X, Y, Width, Height int
-	// Class says whether it is idle, busy or back-pressured.
+	// Class indicates whether the box's chain is idle, busy or back-pressured.
 	Class       string
 	Current     bool
 	Path, Title string
 	Names       []label
-	// Foot is where the figures begin.
+	// Foot is the vertical position at which the box's figures begin.
 	Foot                 int
 	Subtasks, Load, Last string
 	Shares               *load
@@ -60,12 +60,12 @@ type arrow struct {
 	Labels                    []label
 }
 
-// place is the position of a chain in its layer, or of an edge that passes through the layer.
+// `place` is the position of a chain in its layer, or of an edge that passes through the layer.
 type place struct {
 	chain  *jobview.Chain
 	before []*place
-	// The fields along and across locate the place's corner, in the direction of the flow and across it. The fields length and
-	// breadth give its size.
+	// `along` and `across` are the coordinates of the place's corner, parallel and perpendicular to the flow. `length` and
+	// `breadth` give its size.
 	along, across, length, breadth int
 }
 
@@ -125,7 +125,7 @@ func layOut(chains []*jobview.Chain) (layers [][]*place, routes []route) {
 	return layers, routes
 }
 
-// drawGraph draws the chains of a job; current may be one of them.
+// drawGraph draws the chains of a job. `current` is the selected chain, if any.
 func drawGraph(j *job, current *jobview.Chain) *graph {
 	layers, routes := layOut(j.chains)
 	g := &graph{}
@@ -173,7 +173,7 @@ func (d direction) point(along, across int) string {
 	return fmt.Sprintf("%d %d", x, y)
 }
 
-// arrange gives each place its corner, and returns the extent of all.
+// `arrange` sets the coordinates of each place, and returns the size of the whole drawing.
 func (d direction) arrange(layers [][]*place) (length, breadth int) {
 	length = margin
 	breadths := make([]int, len(layers))
@@ -228,7 +228,7 @@ func (d direction) arrow(r route) arrow {
 	return a
 }
 
-// rank returns where the input n of a chain is among its inputs, across the flow.
+// `rank` returns the position of a chain's input n among that chain's inputs, ordered across the flow.
 func rank(p *place, n int) (before int) {
 	for i, b := range p.before {
 		if cmp.Or(cmp.Compare(b.across, p.before[n].across), cmp.Compare(i, n)) < 0 {
@@ -238,7 +238,7 @@ func rank(p *place, n int) (before int) {
 	return before
 }
 
-// labelled returns an arrow with the words of the edge on a tag around a point.
+// `labelled` returns an arrow whose tag shows the edge's label and is centred on (x, y).
 func labelled(e *jobview.Edge, x, y int) arrow {
 	const tagLine = 14
 	a := arrow{X: x, Labels: []label{{Text: word(e.Partitioning, "PARTITIONING_"), Class: "kind"}}}

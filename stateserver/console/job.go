@@ -24,8 +24,8 @@ const noTab = "-"
 type job struct {
 	*visit
 	*holdfastv1.JobDescription
-	// path is the URL path of the job's page. It has either the job's name, and then also leads to the next generation, or the
-	// job's id.
+	// `path` is the URL path of the job's page. It contains either the job's id or the job's name. A path with the name also leads
+	// to the next generation.
 	path   string
 	chains jobview.Graph
 }
@@ -108,7 +108,7 @@ func (j *job) tabs(current string) []link {
 		link{Text: "Exceptions", Path: "exceptions", Count: len(j.GetExceptions())}, link{Text: "Logs", Path: "logs"}, link{Text: "Configuration", Path: "configuration"})
 }
 
-// tabs puts links below a path, and marks the current one.
+// `tabs` prefixes each link with the path `base`, and marks the current link.
 func tabs(base, current string, links ...link) []link {
 	for i, l := range links {
 		links[i].Current, links[i].Path = l.Path == current, strings.TrimSuffix(base+"/"+l.Path, "/")

@@ -15,7 +15,7 @@ const (
 	// mostPause, so that a large job costs its node no more than a small one.
 	leastPause, mostPause = 2 * time.Second, 10 * time.Second
 	pauseFactor           = 200
-	// maxStreams bounds the pages that are open at one node.
+	// maxStreams limits the number of live pages that are open on one node.
 	maxStreams = 128
 	// writeWait is how long a browser may take to accept an event.
 	writeWait = 30 * time.Second
@@ -87,10 +87,10 @@ func (v *visit) update(last, next []byte) bool {
 	return v.send("page", string(next))
 }
 
-// send reports whether the browser is still there.
+// `send` sends one event, and reports whether the browser is still connected.
 func (v *visit) send(event, data string) bool {
 	control := http.NewResponseController(v.w)
-	_ = control.SetWriteDeadline(time.Now().Add(writeWait)) // a server without deadlines has none to move
+	_ = control.SetWriteDeadline(time.Now().Add(writeWait)) // fails only if the server does not support deadlines
 	fmt.Fprintf(v.w, "event: %s\ndata: ", event)
 	encoder := json.NewEncoder(v.w)
 	encoder.SetEscapeHTML(false)

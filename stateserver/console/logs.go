@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// recentLines is how many log lines the overview of a job has.
+	// recentLines is the number of log lines on a job's overview page.
 	recentLines = 5
-	// recentWait keeps a node that hangs from delaying that overview.
+	// recentWait is the timeout for fetching those lines, so that a hung node cannot delay the overview.
 	recentWait = 500 * time.Millisecond
 )
 
@@ -37,7 +37,7 @@ func (j *job) recentLog() []block {
 		return nil
 	}
 	answer, err := askWithin(j.visit, recentWait, j.jobs.ReadLogs, &holdfastv1.ReadLogsRequest{Job: j.id(), Limit: recentLines})
-	if err != nil || len(answer.GetLines()) == 0 { // the page of logs explains an error
+	if err != nil || len(answer.GetLines()) == 0 { // any error is explained on the logs page
 		return nil
 	}
 	b := logTable("Recent log lines", answer.GetLines()).card()

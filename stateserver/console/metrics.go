@@ -40,7 +40,7 @@ func metricsPage(j *job, p *page) error {
 	return nil
 }
 
-// measured formats a user's metric value with at least four significant digits.
+// `measured` formats a user's metric value with at least four significant digits.
 func measured(n float64) cell {
 	if size := math.Abs(n); size >= 1000 && size < 1e18 {
 		return number(int64(math.Round(n)))
@@ -64,7 +64,7 @@ func (j *job) functionTable(subtasks []*holdfastv1.SubtaskDescription) *table {
 	return t
 }
 
-// saySilent names the nodes whose part of an answer is missing.
+// saySilent adds a notice that lists the nodes that did not contribute to a response.
 func (p *page) saySilent(nodes []string) {
 	if len(nodes) > 0 {
 		p.say(warn, "This page may be incomplete, because these nodes did not answer: "+plain(strings.Join(nodes, ", ")))

@@ -15,7 +15,7 @@ import (
 const (
 	// probeWait is how long a voter may take to accept a connection, and probeLife is how long all pages reuse the result.
 	probeWait, probeLife = time.Second, 3 * time.Second
-	// agentSilence is how long an agent may be silent before it counts as away.
+	// agentSilence is how long an agent may be silent before it is shown as away.
 	agentSilence = 15 * time.Second
 )
 
@@ -23,7 +23,7 @@ const (
 type probes struct {
 	mu      sync.Mutex
 	at      time.Time
-	refused map[string]bool // by node id; replaced, never changed
+	refused map[string]bool // keyed by node id; the map is replaced, never modified
 }
 
 func (p *probes) look(c *holdfastv1.ClusterServiceDescribeResponse) map[string]bool {

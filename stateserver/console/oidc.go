@@ -29,8 +29,8 @@ const (
 	issuerWait = 10 * time.Second
 )
 
-// beginOIDC sends the browser to the issuer: the authorization code flow with PKCE (RFC 7636). The node remembers nothing
-// meanwhile. The state is signed for this browser, and the verifier follows from the state.
+// beginOIDC redirects the browser to the issuer to start the authorization code flow with PKCE (RFC 7636). The node stores nothing
+// in the meantime. The OAuth state is signed for this browser, and the verifier is derived from that state.
 func beginOIDC(v *visit) (*page, error) {
 	ctx, cancel := toIssuer(v.ctx, v.cfg.Guard)
 	defer cancel()
@@ -112,7 +112,7 @@ func toIssuer(ctx context.Context, guard Guard) (context.Context, context.Cancel
 	return context.WithTimeout(ctx, issuerWait)
 }
 
-// oauthClient returns the console as a client of the issuer, and the URL at which people sign out there, if the issuer has one.
+// oauthClient returns the console's OAuth client configuration, and the issuer's sign-out URL if there is one.
 func (v *visit) oauthClient(ctx context.Context) (client *oauth2.Config, signOutURL *url.URL, err error) {
 	issuer, ok := v.cfg.Guard.OIDC()
 	if !ok {

@@ -103,7 +103,7 @@ func stateSizeTable(c *jobview.Chain) *table {
 	return t
 }
 
-// operatorTable says what the program declares.
+// operatorTable returns a table of the operators as the program declares them.
 func (j *job) operatorTable(operators []*holdfastv1.Operator) *table {
 	t := newTable("Operators", "", "*Operator", "#Parallelism", "#Key groups", "*Reads or writes", "*States")
 	for _, o := range operators {
@@ -128,7 +128,7 @@ func (j *job) operatorTable(operators []*holdfastv1.Operator) *table {
 	return t.compact()
 }
 
-// outside returns the external system that an operator reads or writes.
+// `outside` returns the external system that an operator reads or writes.
 func outside(o *holdfastv1.Operator) cell {
 	switch source, sink := o.GetSource(), o.GetSink(); {
 	case source.GetTopicPattern() != "":

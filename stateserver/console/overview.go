@@ -25,7 +25,7 @@ func overviewPage(v *visit) (*page, error) {
 	for _, j := range jobs {
 		name := cell{Text: plain(j.GetName()), Path: jobPath(j.GetName())}
 		if coordinator.Ended(j.GetStatus()) {
-			name.Path = jobPath(j.GetJobId()) // its name may be another job's by now
+			name.Path = jobPath(j.GetJobId()) // the name may belong to another job by now
 			ended.add(name, jobStatus(j), text(moment(j.GetCreatedMs())), text(moment(j.GetEndedMs())), jobDuration(j), number(j.GetRestarts()), dropped(j))
 			continue
 		}
@@ -59,7 +59,7 @@ func jobTiles(jobs []*holdfastv1.JobSummary) []fact {
 	}
 }
 
-// jobPath returns the page of a job by its name or id.
+// jobPath returns the URL path of a job's page, given the job's name or id.
 func jobPath(job string) string { return "/jobs/" + url.PathEscape(job) }
 
 func jobStatus(j *holdfastv1.JobSummary) cell { return badge(word(j.GetStatus(), "JOB_STATUS_")) }

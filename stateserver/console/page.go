@@ -5,10 +5,10 @@ import "slices"
 // A page is data, and templates/ renders all pages alike. Every field is a plain string or number, so html/template escapes
 // all of it.
 
-// maxRows bounds a table.
+// maxRows is the maximum number of rows in a table.
 const maxRows = 500
 
-// tone is a CSS class that signals a status.
+// `tone` is a CSS class that signals a status.
 type tone string
 
 const (
@@ -58,10 +58,10 @@ type link struct {
 	Count int
 }
 
-// block is a card. Its content is shown in the order of the fields.
+// `block` is a card on a page. Its content is shown in the order of the fields.
 type block struct {
 	Title string
-	// Anchor lets links lead to the card.
+	// Anchor is the URL fragment with which links point to the card.
 	Anchor string
 	Badge  cell
 	Text   string
@@ -69,7 +69,7 @@ type block struct {
 	Tiles   []fact
 	Notices []notice
 	Graph   *graph
-	// Charts stand side by side.
+	// Charts are displayed side by side.
 	Charts []*chart
 	Code   string
 	Facts  []fact
@@ -92,12 +92,12 @@ type cell struct {
 	Tone tone
 	// Code is set if the text comes from a user, or is an id.
 	Code bool
-	// Note stands below the text.
+	// Note is displayed below the text.
 	Note string
 	Load *load
 }
 
-// load is how a subtask spends its time, in percent.
+// `load` holds the percentages of its time that a subtask spends busy, back-pressured and idle.
 type load struct{ Busy, Backpressured, Idle int }
 
 type table struct {
@@ -116,15 +116,15 @@ type column struct {
 	Class string
 }
 
-// The type placed is a cell together with its column.
+// The type `placed` is a cell together with its column.
 type placed struct {
 	Column column
 	Cell   cell
-	// Absent cells take no room on a narrow screen.
+	// Absent marks a cell that takes no room on a narrow screen.
 	Absent bool
 }
 
-// newTable returns a table with the named columns. The name of a numeric column begins with #, and that of a wide column with *.
+// newTable returns a table with the named columns. Prefix a name with # for a numeric column, or with * for a wide column.
 func newTable(name, empty string, columns ...string) *table {
 	t := &table{Name: name, Empty: empty}
 	for _, c := range columns {
@@ -152,7 +152,7 @@ func (t *table) add(cells ...cell) {
 	t.Rows = append(t.Rows, row)
 }
 
-// compact leaves out the columns in which no row has anything.
+// `compact` removes the columns that are empty in every row.
 func (t *table) compact() *table {
 	for i := len(t.Columns) - 1; i > 0 && len(t.Rows) > 0; i-- {
 		if slices.ContainsFunc(t.Rows, func(row []placed) bool { return !row[i].Absent }) {
@@ -166,7 +166,7 @@ func (t *table) compact() *table {
 	return t
 }
 
-// card returns a block of the table alone.
+// `card` returns a block that contains only the table.
 func (t *table) card() block { return block{Title: t.Name, Table: t} }
 
 type form struct {

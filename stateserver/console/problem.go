@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// problem is an error as a page shows it.
+// `problem` is an error in the form in which a page shows it.
 type problem struct {
 	status   int
 	sentence string
@@ -67,7 +67,7 @@ func (p *problem) title() string {
 	return "That did not work"
 }
 
-// hasReason reports whether a service has failed for this reason.
+// hasReason reports whether err is a service error with the given reason.
 func hasReason(err error, reason holdfastv1.ErrorReason) bool {
 	for _, detail := range status.Convert(err).Details() {
 		if info, ok := detail.(*errdetails.ErrorInfo); ok {
@@ -77,7 +77,7 @@ func hasReason(err error, reason holdfastv1.ErrorReason) bool {
 	return false
 }
 
-// sentence turns a message of the cluster into a sentence.
+// `sentence` turns a message from the cluster into a sentence.
 func sentence(message string) string {
 	message = lines(strings.TrimSpace(message))
 	if message == "" {

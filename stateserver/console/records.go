@@ -16,7 +16,7 @@ func (j *job) recordsPath(operator string) string {
 	return j.path + "/records?operator=" + url.QueryEscape(operator)
 }
 
-// recordsPage samples once for each request, so that a forgotten tab costs the job nothing.
+// recordsPage samples records once per request, so that a forgotten browser tab puts no load on the job.
 func recordsPage(j *job, p *page) error {
 	p.Live = false
 	if err := j.mayRead("records"); err != nil {
@@ -45,7 +45,7 @@ func recordsPage(j *job, p *page) error {
 	return nil
 }
 
-// operatorField offers the operators, and the functions that share an operator.
+// operatorField returns a form field for choosing an operator, or one of the functions that share an operator.
 func (j *job) operatorField(chosen string) field {
 	f := field{Kind: "select", Name: "operator", Label: "Operator", Value: chosen}
 	functions := jobview.Functions(j.GetSubtasks())

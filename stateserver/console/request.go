@@ -18,32 +18,32 @@ import (
 const (
 	// callWait is the timeout of one call to the node. It is longer than an election, but short enough for a user to wait.
 	callWait = 5 * time.Second
-	// longWait bounds an action, a comparison, and a page of an export.
+	// longWait is the timeout for an action, a comparison, or one page of an export.
 	longWait = 30 * time.Second
-	// maxFormBytes bounds what a browser posts.
+	// maxFormBytes is the maximum size of a posted form.
 	maxFormBytes = 64 << 10
 )
 
-// visit is one request of a browser.
+// `visit` is one request from a browser.
 type visit struct {
 	*Console
 	w http.ResponseWriter
 	r *http.Request
-	// ctx has the credentials of the visitor.
+	// ctx carries the visitor's credentials.
 	ctx context.Context
-	// browser is the value of the cookie.
+	// `browser` is the value of the cookie that identifies the browser.
 	browser string
 	who     access.Identity
 }
 
-// loader builds the page for a request. If it returns neither a page nor an error, it has already answered. If it returns both, the
-// error is shown within the page.
+// loader builds the page for a request. If it returns neither a page nor an error, it has already written the response. If it
+// returns both, the error is shown within the page.
 type loader func(*visit) (*page, error)
 
-// public serves a page to everybody.
+// `public` returns a handler that serves a page without requiring a sign-in.
 func (c *Console) public(load loader) http.HandlerFunc { return c.serve(load, false) }
 
-// serve serves a page. If the flag private is set, it reads a form only from a visitor who is known.
+// `serve` returns a handler for a page. If `private` is set, the handler reads a form only from an authenticated visitor.
 func (c *Console) serve(load loader, private bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		v := &visit{Console: c, w: w, r: r, ctx: r.Context(), who: access.Identity{Anonymous: true}}
@@ -76,7 +76,7 @@ func (c *Console) signedIn(load loader) http.HandlerFunc {
 	}, true)
 }
 
-// admit refuses a form that the console has not made.
+// `admit` refuses a form that the console did not issue.
 func (v *visit) admit(private bool) error {
 	v.recognize()
 	if v.r.Method != http.MethodPost {
@@ -98,7 +98,7 @@ func (v *visit) admit(private bool) error {
 	return nil
 }
 
-// identify finds out who the visitor is. It is asked again for each update of a page, since tokens expire and rules change.
+// `identify` authenticates the visitor. It is called again for each update of a page, since tokens expire and rules change.
 func (v *visit) identify() (err error) {
 	credentials := access.Credentials{Token: v.sessions.find(v.browser).current(v.r.Context()), Address: v.r.RemoteAddr}
 	v.ctx = access.WithCredentials(v.r.Context(), credentials)
@@ -111,7 +111,7 @@ func (v *visit) identify() (err error) {
 	return err
 }
 
-// ask makes one call for the visitor.
+// `ask` makes one RPC on behalf of the visitor.
 func ask[Q, A, O any](v *visit, call func(context.Context, Q, ...O) (A, error), request Q) (A, error) {
 	return askWithin(v, callWait, call, request)
 }
@@ -122,10 +122,10 @@ func askWithin[Q, A, O any](v *visit, limit time.Duration, call func(context.Con
 	return call(ctx, request)
 }
 
-// query returns a parameter of the address.
+// `query` returns the named query parameter of the request's URL.
 func (v *visit) query(name string) string { return v.r.URL.Query().Get(name) }
 
-// posted returns a field of the form, without the blanks that come with pasting.
+// `posted` returns the named form field, trimmed of the whitespace that pasting tends to add.
 func (v *visit) posted(name string) string {
 	return strings.ToValidUTF8(strings.TrimSpace(v.r.PostForm.Get(name)), "\uFFFD")
 }
@@ -165,7 +165,7 @@ func (v *visit) show(p *page, err error) {
 	_, _ = b.WriteTo(v.w) // the browser has left
 }
 
-// failed adds an error to a partly built page.
+// `failed` adds an error to a partly built page.
 func (v *visit) failed(p *page, err error) *page {
 	why := explain(err)
 	n := notice{Tone: bad, Text: why.sentence}
@@ -177,7 +177,7 @@ func (v *visit) failed(p *page, err error) *page {
 		n.Link = link{Text: "Sign in", Path: v.signInPath()}
 	}
 	var own *problem
-	// If the cluster cannot provide the page now, it loads by itself once that is possible.
+	// If the cluster cannot serve the page now, the page reloads automatically once the cluster can.
 	p.Live = v.r.Method == http.MethodGet && !errors.As(err, &own) && (p.Live || p.Job == nil) &&
 		(why.status == http.StatusServiceUnavailable || why.status == http.StatusNotFound)
 	p.status, p.Notices = why.status, append(p.Notices, n)

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// sessionLife is how long a sign-in lasts at most.
+	// sessionLife is the maximum duration of a sign-in.
 	sessionLife = 12 * time.Hour
-	// maxSessions limits the sessions of a node. A new session replaces the oldest one.
+	// maxSessions limits the sessions of a node. At the limit, a new session replaces the oldest one.
 	maxSessions = 4096
 	// renewBefore is how long before its expiry a token is renewed.
 	renewBefore = 30 * time.Second
@@ -25,10 +25,10 @@ const (
 	formTokenField = "form_token"
 )
 
-// session is a sign-in. The token stays on the node, because browsers send cookies to every port of a host.
+// `session` represents one sign-in. The token stays on the node, because browsers send cookies to every port of a host.
 type session struct {
 	began time.Time
-	// signOutURL is where the issuer ends its own session; nil if there is no such place.
+	// signOutURL is the issuer's URL for ending its own session, or nil if the issuer has none.
 	signOutURL *url.URL
 
 	mu    sync.Mutex
@@ -38,8 +38,8 @@ type session struct {
 	expires time.Time
 }
 
-// current returns the token of the session, or "" for a nil session. A token that cannot be renewed is left to expire, so that the
-// guard reports that.
+// `current` returns the session's token, or "" for a nil session. A token that cannot be renewed is left to expire, so that the
+// guard reports the expiry.
 func (s *session) current(ctx context.Context) string {
 	if s == nil {
 		return ""
@@ -47,7 +47,7 @@ func (s *session) current(ctx context.Context) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.renew != nil && time.Until(s.expires) < renewBefore {
-		// A browser that leaves must not lose the answer: an issuer may accept each refresh token once.
+		// The new token must not be lost if the browser disconnects, because an issuer may accept each refresh token only once.
 		if token, expires, err := s.renew(context.WithoutCancel(ctx)); err == nil {
 			s.token, s.expires = token, expires
 		} else if time.Now().After(s.expires) {
@@ -69,7 +69,7 @@ func newSessions() *sessions {
 	return &sessions{secret: []byte(rand.Text()), all: map[string]*session{}}
 }
 
-// find returns nil for a browser that is not signed in.
+// `find` returns the browser's session, or nil if the browser is not signed in.
 func (s *sessions) find(browser string) *session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,7 +103,7 @@ func (s *sessions) remove(browser string) {
 	delete(s.all, browser)
 }
 
-// sign returns this node's signature of a text for one purpose.
+// `sign` returns this node's signature of `text`. The signature is valid only for the given purpose.
 func (s *sessions) sign(purpose, text string) string {
 	mac := hmac.New(sha256.New, s.secret)
 	mac.Write([]byte(purpose + "\x00" + text))
@@ -113,12 +113,12 @@ func (s *sessions) sign(purpose, text string) string {
 // formToken returns the token that goes into every form for a browser.
 func (s *sessions) formToken(browser string) string { return s.sign("form", browser) }
 
-// issued reports whether a form was made for this browser.
+// `issued` reports whether the given form token was issued to this browser.
 func (s *sessions) issued(browser, token string) bool {
 	return hmac.Equal([]byte(token), []byte(s.formToken(browser)))
 }
 
-// secure reports whether the browser speaks HTTPS, with the node or with a proxy in front of the node.
+// `secure` reports whether the browser uses HTTPS, either to the node or to a proxy in front of the node.
 func (v *visit) secure() bool { return v.cfg.TLS || v.r.Header.Get("X-Forwarded-Proto") == "https" }
 
 // cookieName returns a name that is unique to this node, because browsers share cookies among the ports of a host.
@@ -131,14 +131,14 @@ func (v *visit) cookieName() string {
 	return name
 }
 
-// recognize reads the cookie of the browser, or gives it one.
+// `recognize` reads the browser's cookie, or sets a new one.
 func (v *visit) recognize() {
 	if cookie, err := v.r.Cookie(v.cookieName()); err == nil && cookie.Value != "" {
 		v.browser = cookie.Value
 		return
 	}
 	v.browser = rand.Text()
-	// A request of another site comes without the cookie, and must not replace it.
+	// A cross-site request arrives without the cookie, and must not replace it.
 	if v.r.Method == http.MethodGet {
 		v.setCookie()
 	}
@@ -148,7 +148,7 @@ func (v *visit) setCookie() {
 	http.SetCookie(v.w, &http.Cookie{Name: v.cookieName(), Value: v.browser, Path: "/", HttpOnly: true, Secure: v.secure(), SameSite: http.SameSiteLaxMode})
 }
 
-// begin signs the browser in, under a cookie that nobody has seen before.
+// `begin` signs the browser in with a newly generated cookie.
 func (v *visit) begin(s *session) {
 	v.sessions.remove(v.browser)
 	v.browser = rand.Text()

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
-// signInPath leads to the sign-in, and from there back to this page.
+// signInPath returns the path of the sign-in page, set up to return to the current page afterwards.
 func (v *visit) signInPath() string {
 	if strings.HasPrefix(v.r.URL.Path, "/sign-") {
 		return "/sign-in"
@@ -16,7 +16,7 @@ func (v *visit) signInPath() string {
 	return "/sign-in?next=" + url.QueryEscape(v.r.URL.RequestURI())
 }
 
-// ownPath returns path if it belongs to a page of the console, and otherwise the path of the overview.
+// ownPath returns `path` if it belongs to a page of the console, and otherwise the path of the overview.
 func ownPath(path string) string {
 	u, err := url.Parse(path)
 	if err != nil || u.Scheme != "" || u.Host != "" || u.Path != "/nodes" && !strings.HasPrefix(u.Path, "/jobs/") || strings.Contains(u.Path, `\`) {
@@ -60,7 +60,7 @@ func signInWithToken(v *visit) (*page, error) {
 	return v.signIn(&session{token: token}, v.posted("next"))
 }
 
-// signIn begins a session if the guard knows its token.
+// signIn begins the session s if the guard accepts the session's token.
 func (v *visit) signIn(s *session, next string) (*page, error) {
 	who, err := v.cfg.Guard.Identify(v.ctx, access.Credentials{Token: s.token, Address: v.r.RemoteAddr})
 	if err != nil {

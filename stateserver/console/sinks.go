@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
-// asks reports whether a sink needs a manual decision.
+// `asks` reports whether a sink needs a manual decision.
 func asks(s *holdfastv1.SinkDescription) bool {
 	return s.GetProblem().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }
 
-// targetNoun returns what people call the target of a sink.
+// targetNoun returns the user-facing noun for a sink's target.
 func targetNoun(s *holdfastv1.SinkDescription) string {
 	otherwise := "Target"
 	if isKafka(s) {
@@ -125,7 +125,7 @@ func (j *job) sink() (*holdfastv1.SinkDescription, error) {
 	return nil, refusal(http.StatusNotFound, "The job has no such sink, or all its output is published.")
 }
 
-// ofSink makes the question of an action about a sink.
+// ofSink builds the confirmation prompt for an action on a sink.
 func ofSink(question func(*holdfastv1.SinkDescription) (title, text string, f *form)) func(*job) (block, error) {
 	return func(j *job) (b block, err error) {
 		s, err := j.sink()

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// pageEntries is how many entries a page of the state browser has.
+// pageEntries is the number of entries on one page of the state browser.
 const pageEntries = 50
 
-// ofState makes a page about the state that the address names, or else about the job's first keyed state.
+// ofState returns the loader for a page about the state that the URL names. The default is the job's first keyed state.
 func ofState(tab string, fill func(*reader, *page) error) loader {
 	return ofJob("state", func(j *job, p *page) error {
 		p.Live = false
@@ -52,8 +52,7 @@ func (j *job) states() (all []state) {
 	return all
 }
 
-// The method from returns the origin that the address names. Operator state can never be read live, because it is in the memory of
-// its process.
+// `from` returns the origin that the URL names. Operator state can never be read live, because it is in the memory of its process.
 func (r *reader) from() string {
 	from := cmp.Or(r.query("directory"), r.query("from"), fromLive)
 	if from == fromLive && r.declared.OperatorState != nil {
@@ -98,7 +97,7 @@ func (r *reader) typeField() field {
 	return f
 }
 
-// address returns the URL of a page about the same state and origin, with additional query parameters.
+// `address` returns the URL of a page about the same state and origin, with additional query parameters.
 func (r *reader) address(below string, more ...string) string {
 	q := url.Values{"state": {r.declared.id()}, "from": {r.from()}, "type": {r.query("type")}}
 	for pair := range slices.Chunk(more, 2) {

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// state is a state that a job declares.
+// `state` is a named state that a job declares.
 type state struct{ values.Decoder }
 
 func (s state) uid() string  { return s.Operator.GetUid() }
@@ -46,7 +46,7 @@ func (s state) declaration() string {
 	return kind
 }
 
-// definition describes a window or a join.
+// `definition` returns a description of a window or a join.
 func definition(d *holdfastv1.OperatorDefinition) string {
 	switch w := d.GetWindows(); {
 	case d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
@@ -68,13 +68,14 @@ func definition(d *holdfastv1.OperatorDefinition) string {
 	}
 }
 
-// origin says where a state is read: in a directory if one is set, otherwise in a checkpoint of the job, and otherwise live.
+// `origin` says where a state is read from: a directory if one is set, otherwise a checkpoint of the job if one is set, and
+// otherwise the live state.
 type origin struct {
 	path       string
 	checkpoint uint64
 }
 
-// The origins that have a word in place of a number or a directory.
+// These origins are named by a keyword instead of a checkpoint number or a directory.
 const (
 	fromLive   = "live"
 	fromLatest = "latest"
@@ -117,10 +118,11 @@ type reader struct {
 	declared state
 }
 
-// batch receives entries and the position of the next ones, which is "" after the last. It returns whether to continue.
+// `batch` is a callback that receives entries and the position of the next ones, which is "" after the last. It returns whether to
+// continue.
 type batch func(entries []*holdfastv1.StateEntry, next string) (more bool)
 
-// scan reads from a place that an earlier batch has named, or from the beginning.
+// `scan` reads entries, starting at a position that an earlier batch has reported, or at the beginning.
 func (r *reader) scan(o origin, from string, size int, take batch) error {
 	if o.path != "" {
 		return r.scanSnapshot(o.path, nil, from, size, take)
@@ -210,8 +212,8 @@ func (r *reader) get(o origin, typed string) (found []*holdfastv1.StateEntry, er
 	return slices.DeleteFunc(answer.GetEntries(), func(e *holdfastv1.StateEntry) bool { return !e.GetFound() }), err
 }
 
-// The method at calls the function read for the origin that the user has named. If the latest checkpoint is replaced meanwhile, it
-// calls the function again with the newer checkpoint.
+// `at` calls `read` for the origin that the user has named. If the latest checkpoint is replaced meanwhile, it calls `read` again
+// with the newer checkpoint.
 func (r *reader) at(from string, read func(origin) error) (origin, error) {
 	const tries = 3
 	for try := 1; ; try++ {
@@ -225,7 +227,7 @@ func (r *reader) at(from string, read func(origin) error) (origin, error) {
 	}
 }
 
-// subsumed reports whether there is a newer checkpoint, and makes that the latest one.
+// `subsumed` reports whether a checkpoint newer than o exists. If so, it records that checkpoint as the latest one.
 func (r *reader) subsumed(o origin) bool {
 	answer, err := ask(r.visit, r.jobs.Describe, &holdfastv1.DescribeRequest{Job: r.id()})
 	if err != nil {

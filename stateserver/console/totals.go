@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// dropped counts the records of a job that have no part in its results, and says why.
+// `dropped` returns a cell that counts the records a job has left out of its results, and says why.
 func dropped(s *holdfastv1.JobSummary) cell {
 	all := s.GetLate() + s.GetSkipped() + s.GetDeadLettered()
 	if all == 0 {
@@ -18,7 +18,7 @@ func dropped(s *holdfastv1.JobSummary) cell {
 	return cell{Text: count(all), Tone: warn, Note: coordinator.DropReasons(s.GetLate(), s.GetSkipped(), s.GetDeadLettered())}
 }
 
-// totalRead says how many records the sources have read, as the end of a note.
+// totalRead returns a phrase for the end of a note that says how many records the sources have read.
 func (j *job) totalRead() string {
 	var read uint64
 	for _, t := range j.GetTotals() {
@@ -47,7 +47,7 @@ func (j *job) droppedTile() fact {
 	return fact{"Dropped records", tile.noted(strings.Join(places, "; "))}
 }
 
-// noticeTable lists what the operators have noticed about the results.
+// noticeTable returns a table of the notices that the operators have reported about their results.
 func (j *job) noticeTable() *table {
 	t := newTable("Notices", "", "Operator", "*Notice", "Records")
 	for _, v := range j.GetTotals() {

@@ -17,7 +17,7 @@ import (
 // keyTypes lists the key types of docs/protocol.md (5.9) that a user can type.
 var keyTypes = []string{"string", "int64", "float64", "bool", "json", "bytes"}
 
-// shownLength bounds a key or value on a page, in characters.
+// shownLength is the maximum number of characters of a key or value that a page shows.
 const shownLength = 2000
 
 // hexBytes shows a value whose type is unknown, or that does not fit its type, as 0x and hexadecimal digits.
@@ -63,7 +63,7 @@ func entryOf(e values.Entry) entry {
 func (e entry) keyCell() cell   { return explained(shown(e.Key), e.decoded.KeyProblem) }
 func (e entry) valueCell() cell { return explained(shown(e.Value), e.decoded.ValueProblem) }
 
-// explained adds the reason why a cell shows bytes, if there is one.
+// `explained` adds to a cell the reason why it shows raw bytes, if `problem` is not empty.
 func explained(c cell, problem string) cell {
 	if problem == "" {
 		return c
@@ -148,7 +148,7 @@ func valueText(v any) string {
 	return fmt.Sprint(v)
 }
 
-// shown formats a decoded value for a page.
+// `shown` formats a decoded value for a page.
 func shown(v any) cell {
 	whole := valueText(v)
 	c := cell{Text: cut(whole, shownLength), Code: true}

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/rocksdb"
 )
 
-// DefaultBackends returns a registry with the state backends of the project. A
-// daemon with more adds them to it.
+// DefaultBackends returns a registry with the built-in state backends. A custom daemon can add its own backends to the registry.
 func DefaultBackends() (*backend.Registry, error) {
 	r := backend.NewRegistry()
 	if err := filesystem.Register(r); err != nil {
@@ -34,7 +33,7 @@ func stateOptions(c config.State) func(key string) string {
 	}
 }
 
-// stateSettings returns what the backends were given.
+// stateSettings returns the settings that were passed to the backends.
 func (c Config) stateSettings() config.State {
 	s := config.State{Directory: c.StateDir, CacheSize: flinkunits.Size(c.StateCacheBytes), KeepEnded: c.KeepState}
 	if !c.NoStandbyCopies {
@@ -47,8 +46,8 @@ func (c Config) stateSettings() config.State {
 	return s
 }
 
-// stateDir returns the parent of the backends' directories. Within a user-chosen directory it is a subdirectory with a distinctive
-// name, because the node empties it when it starts.
+// stateDir returns the parent of the backends' directories. If the user has chosen a directory, the result is a distinctively named
+// subdirectory, because the node empties it at startup.
 func (c Config) stateDir() string {
 	if c.StateDir != "" {
 		return filepath.Join(c.StateDir, "holdfast-state")

@@ -28,9 +28,9 @@ const (
 	exitUsage   = 2
 )
 
-// Main is holdfastd: it reads flags, environment and configuration file, runs a node
-// until it is told to stop, and ends the process. A daemon with state backends of its
-// own adds them to those of the project.
+// Main is the entry point of holdfastd. It reads the flags, the environment and the configuration file, runs a node until it is
+// told to stop, and exits the process. A custom daemon passes functions that register its own state backends alongside the built-in
+// ones.
 func Main(add ...func(*backend.Registry) error) {
 	mainWith(func(cfg *Config) (err error) {
 		cfg.Backends, err = DefaultBackends()
@@ -46,7 +46,7 @@ func Main(add ...func(*backend.Registry) error) {
 	})
 }
 
-// MainWithConnectors is [Main] for a daemon with connectors of its own.
+// MainWithConnectors is like [Main], for a daemon that adds its own connectors.
 func MainWithConnectors(added ...connector.Entry) {
 	mainWith(func(cfg *Config) error {
 		cfg.Connectors = added
@@ -54,7 +54,7 @@ func MainWithConnectors(added ...connector.Entry) {
 	})
 }
 
-// mainWith runs holdfastd with a configuration that the function extend has changed.
+// mainWith runs holdfastd with a configuration that the function `extend` has changed.
 func mainWith(extend func(*Config) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -73,7 +73,7 @@ func mainWith(extend func(*Config) error) {
 	}
 }
 
-// command builds the command line around the function run. The result started reports whether the configuration was valid.
+// command builds the command line around the function `run`. The result `started` reports whether the configuration was valid.
 func command(run func(context.Context, Config) error) (cmd *cobra.Command, started *bool) {
 	var file string
 	var given *flags.Set
@@ -124,7 +124,7 @@ func joinAddress(cmd *cobra.Command, args []string) error {
 	return cobra.NoArgs(cmd, args)
 }
 
-// versionCommand returns the same version command as holdfast has.
+// versionCommand returns a `version` command that matches the one in the holdfast CLI.
 func versionCommand() *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
@@ -172,7 +172,7 @@ func usage(cmd *cobra.Command, groups []flags.Group) error {
 	return err
 }
 
-// configure reads file, environment and flags.
+// `configure` builds the configuration from the file, the environment and the flags.
 func configure(file string, given []config.FlagValue) (Config, error) {
 	if file == "" {
 		file = os.Getenv(config.FileVariable)
@@ -197,10 +197,10 @@ func configure(file string, given []config.FlagValue) (Config, error) {
 	return cfg, nil
 }
 
-// agentName returns the default name of an agent. It has no dot, so a certificate for *.node.holdfast fits it.
+// agentName returns the default name of an agent. The name contains no dot, so a certificate for *.node.holdfast matches it.
 func agentName() (string, error) {
-	// The pod of a DaemonSet has another host name after each upgrade, and streams return to an agent by its name. The
-	// whole name counts: some machines are called by their IP address.
+	// A DaemonSet's pod gets a new host name after each upgrade, but streams reconnect to an agent by its name. The whole machine
+	// name is used, because some machines are named after their IP address.
 	if machine := os.Getenv("KUBERNETES_NODE_NAME"); machine != "" {
 		return "agent-" + strings.ReplaceAll(machine, ".", "-"), nil
 	}

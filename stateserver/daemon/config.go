@@ -1,5 +1,5 @@
-// Package daemon is one Holdfast node as a library: cmd/holdfastd is a command
-// line around it, and tests run several in one process.
+// Package daemon provides one Holdfast node as a library. cmd/holdfastd wraps it in a command line, and tests run several nodes in
+// one process.
 package daemon
 
 import (
@@ -25,37 +25,37 @@ type Config struct {
 	DataDir string
 	// Name is the node's name in InitialCluster and in messages.
 	Name string
-	// Listen is where clients connect, host:port; port 0 takes a free one.
+	// Listen is the host:port on which clients connect. Port 0 picks a free port.
 	Listen string
 	// ListenSocket is the path of a Unix socket for clients on this machine. If it is empty, there is no socket.
 	ListenSocket string
 	// Advertise is the address that is announced to clients. The default is the bound address.
 	Advertise string
-	// PeerListen is where other nodes connect, host:port.
+	// PeerListen is the host:port on which other nodes connect.
 	PeerListen string
 	// PeerAdvertise is the address that is announced to other nodes. The default is the bound address.
 	PeerAdvertise string
-	// InitialCluster names the first members, as name=host:port of their peer addresses, joined by commas. If it is empty, this
-	// node forms a cluster alone.
+	// InitialCluster lists the first members as comma-separated name=host:port pairs, using their peer addresses. If it is empty,
+	// this node forms a cluster alone.
 	InitialCluster string
-	// Join makes a new data directory wait to be added to a cluster that runs.
+	// Join makes a node with a new data directory wait until it is added to a running cluster.
 	Join bool
-	// Agent makes the node a non-voting member. Whenever it is not a member, it asks to join at JoinAddresses, which are peer
+	// Agent makes the node a non-voting member. Whenever the node is not a member, it asks to join at JoinAddresses, which are peer
 	// addresses of some members. It leaves when it is closed. Agent requires Join.
 	Agent         bool
 	JoinAddresses []string
 	// InsecureListen allows addresses other than loopback for ports without TLS.
 	InsecureListen bool
-	// MetricsListen is where /metrics, /healthz and /readyz are served, host:port. If it is empty, they are not served.
+	// MetricsListen is the host:port that serves /metrics, /healthz and /readyz. If it is empty, they are not served.
 	MetricsListen string
-	// RESTListen and ConsoleListen are where the REST API and the web console are served, host:port. An empty address turns that
+	// RESTListen and ConsoleListen are the host:port addresses of the REST API and the web console. An empty address turns that
 	// port off.
 	RESTListen, ConsoleListen string
 	// Tracing says where traces go.
 	Tracing config.Tracing
 	// Pprof also serves /debug/pprof/ on the metrics port.
 	Pprof bool
-	// TLS has the files that secure the ports.
+	// TLS names the files that secure the ports.
 	TLS config.TLS
 	// Access says how the node authenticates its callers.
 	Access config.Access
@@ -66,9 +66,9 @@ type Config struct {
 	AllowedRoots []string
 	// Connector says what the connectors may reach.
 	Connector config.Connector
-	// BacklogBytes is how much output may wait in one sink.
+	// BacklogBytes is the maximum number of unpublished bytes in one sink.
 	BacklogBytes int64
-	// S3 says where s3:// is.
+	// S3 configures the service behind s3:// URLs.
 	S3 config.S3
 
 	// HeartbeatInterval and SessionTimeout are sent to workers.
@@ -76,7 +76,7 @@ type Config struct {
 	// ReconnectGrace is how long the process of a broken stream may take to reconnect before its subtask is reassigned.
 	ReconnectGrace time.Duration
 	// TakeOverTimeout is how long a new version of a program waits for the active version's final checkpoint. StandByTime is how
-	// long an older version stands by after the last process of the newest is gone.
+	// long an older version stands by after the last process of the newest version is gone.
 	TakeOverTimeout, StandByTime time.Duration
 	// DrainTimeout is how long a closing node waits for the checkpoints at which its subtasks move.
 	DrainTimeout time.Duration
@@ -90,8 +90,8 @@ type Config struct {
 	// MaxStreams bounds the streams that clients have open on the node at a time.
 	MaxStreams uint32
 
-	// StateDir is the directory whose subdirectory holdfast-state holds the state backends' files. The default is the directory
-	// state in DataDir. The files are removed when the node starts.
+	// StateDir is the directory whose subdirectory holdfast-state holds the state backends' files. The default is the `state`
+	// directory in DataDir. The files are removed when the node starts.
 	StateDir string
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
@@ -107,7 +107,7 @@ type Config struct {
 	MemoryBudget int64
 	// SpoolBytes limits a subtask's output since its newest completed checkpoint. 0 means 64 MiB.
 	SpoolBytes int64
-	// SecretsDir is the directory with the files that properties of sinks may name. It may be empty.
+	// SecretsDir is the directory of secret files that sink properties may refer to. It may be empty.
 	SecretsDir string
 	// Publish publishes the output of completed checkpoints. If it is nil, the output is published to Kafka.
 	Publish output.PublishFunc
@@ -115,25 +115,24 @@ type Config struct {
 	StateOption func(key string) string
 	// Backends are the state backends that jobs may name in addition to memory. Nil means DefaultBackends.
 	Backends *backend.Registry
-	// Connectors are added to the connectors of the project.
+	// Connectors are added to the built-in connectors.
 	Connectors []connector.Entry
 
 	// MaxClusterVersion caps the cluster version, so that a downgrade stays possible. Zero means the highest version that the build
 	// supports.
 	MaxClusterVersion uint64
 
-	// Clock is the wall clock for displayed times. It is read only once. The default is time.Now.
+	// Clock supplies the wall-clock time for display. It is called only once, at startup. The default is time.Now.
 	Clock func() time.Time
 
-	// Raft holds the timeouts of the replicated log. DataDir, names and
-	// addresses in it are set from the fields above.
+	// Raft holds the timeouts of the replicated log. Its data directory, names and addresses are set from the fields above.
 	Raft raftstore.Config
 
 	Logger *slog.Logger
 }
 
-// DefaultConfig returns a node for development: alone, on loopback. The
-// defaults are those of docs/configuration.md.
+// DefaultConfig returns the configuration of a single development node that listens on loopback. docs/configuration.md lists the
+// defaults.
 func DefaultConfig() Config { return FromSettings(config.Default().Node) }
 
 // FromConfig builds a Config from a node's configuration file, environment and flags.
@@ -147,7 +146,7 @@ func FromConfig(c config.Config) Config {
 func FromSettings(n config.Node) Config {
 	rc := raftstore.DefaultConfig()
 	rc.HeartbeatTimeout = n.Raft.HeartbeatTimeout
-	// Zero for these two: raftstore derives them from the heartbeat timeout.
+	// If these two are zero, raftstore derives them from the heartbeat timeout.
 	rc.ElectionTimeout, rc.LeaderLease = n.Raft.ElectionTimeout, n.Raft.LeaderLease
 	rc.SnapshotThreshold, rc.SnapshotInterval = n.Raft.SnapshotThreshold, n.Raft.SnapshotInterval
 	rc.TrailingLogs = n.Raft.TrailingLogs
@@ -192,7 +191,7 @@ func (c Config) settings() config.Node {
 	}
 }
 
-// join returns the value of the configuration key join.
+// `join` returns the value of the `join` configuration key.
 func (c Config) join() string {
 	if len(c.JoinAddresses) > 0 {
 		return strings.Join(c.JoinAddresses, ",")
@@ -233,7 +232,7 @@ func (c Config) explain(err error) error {
 	return err
 }
 
-// initialMembers parses InitialCluster, which validate has checked.
+// initialMembers parses InitialCluster, which `validate` has checked.
 func (c Config) initialMembers() []raftstore.InitialMember {
 	members, _ := c.settings().Members()
 	var out []raftstore.InitialMember

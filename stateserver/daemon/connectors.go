@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// newConnectors returns the table of the project's connectors, and of those that a daemon adds.
+// newConnectors returns a table of the built-in connectors and of any that a custom daemon adds.
 func newConnectors(env *connector.Env, delivery *program.Sink, added ...connector.Entry) (*connector.Table, error) {
 	own := []connector.Entry{
 		{Name: "filesystem", Source: filesource.Connector{}, Sink: filesink.Sink{}},
@@ -25,7 +25,7 @@ func newConnectors(env *connector.Env, delivery *program.Sink, added ...connecto
 	return table, nil
 }
 
-// connectorEnv returns what connectors may use of the node.
+// connectorEnv returns the node's resources that connectors may use.
 func (c Config) connectorEnv(storages *storage.Registry) (*connector.Env, error) {
 	private := append([]string{
 		c.DataDir, c.stateDir(), c.SecretsDir, c.Access.TokensFile, c.Access.AuditFile,

@@ -32,7 +32,7 @@ type Daemon struct {
 	store  *raftstore.Store
 	server *stateserver.Server
 	client net.Addr
-	// metrics is nil where there is no port for them.
+	// `metrics` is nil if the node has no metrics port.
 	metrics  *httpPort
 	registry *prometheus.Registry
 	web      *webPorts
@@ -40,8 +40,8 @@ type Daemon struct {
 	stateLock *os.File
 }
 
-// daemonFile tells tools which node runs on a data directory. It is separate from node.json, the identity file, which only
-// raftstore may change.
+// daemonFile is the file that tells tools which node is running on a data directory. It is separate from node.json, the identity
+// file, which only raftstore may change.
 const daemonFile = "daemon.json"
 
 // nodeFile is the content of daemonFile.
@@ -51,7 +51,7 @@ type nodeFile struct {
 	PID           int    `json:"pid"`
 	ClientAddress string `json:"client_address"`
 	PeerAddress   string `json:"peer_address"`
-	// MetricsAddress is empty where there is none.
+	// MetricsAddress is empty if the node has no metrics port.
 	MetricsAddress string `json:"metrics_address,omitempty"`
 	// RESTAddress and ConsoleAddress are empty if those ports are off.
 	RESTAddress    string `json:"rest_address,omitempty"`
@@ -173,14 +173,14 @@ func (d *Daemon) MetricsAddress() string { return reachable(d.metrics.address(),
 // NodeID returns the node's identity.
 func (d *Daemon) NodeID() string { return d.store.ID() }
 
-// IsLeader reports whether the node leads now.
+// IsLeader reports whether the node is currently the leader.
 func (d *Daemon) IsLeader() bool { return d.store.IsLeader() }
 
 // Snapshot takes a snapshot of the log now.
 func (d *Daemon) Snapshot() error { return d.store.Snapshot() }
 
-// Close drains the node: it hands over leadership, moves the workers away, and then stops. In this order other nodes can reach the
-// next leader while this node still answers, and workers resume under a leader that stays.
+// Close drains the node: it hands over leadership, moves the workers away, and then stops. With this order, other nodes can reach
+// the next leader while this node still answers, and workers resume under a leader that stays.
 func (d *Daemon) Close() error {
 	within := func(limit time.Duration, step func(context.Context)) {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
@@ -202,7 +202,7 @@ func (d *Daemon) Close() error {
 	return d.store.Close()
 }
 
-// Kill stops the node at once, as a crash would, within the process.
+// Kill stops the node abruptly, as a crash would, but leaves the process running.
 func (d *Daemon) Kill() {
 	d.store.Kill()
 	d.web.close()

@@ -18,7 +18,8 @@ const (
 	usualPercent = 100
 )
 
-// paceCollections adjusts GOGC to the load for the life of the process, unless the user has set it. A memory limit takes precedence.
+// paceCollections adjusts GOGC to the load for the life of the process, unless the user has set GOGC. A memory limit takes
+// precedence.
 func paceCollections() {
 	if os.Getenv("GOGC") != "" {
 		return

@@ -24,7 +24,7 @@ const (
 	httpWriteTimeout  = 2 * time.Minute
 	scrapeTimeout     = 10 * time.Second
 	maxScrapes        = 8
-	// httpBodyBytes is for /debug/pprof/symbol, the only route that reads a body.
+	// httpBodyBytes limits request bodies. Only /debug/pprof/symbol reads one.
 	httpBodyBytes = 64 << 10
 )
 
@@ -41,13 +41,13 @@ type httpPort struct {
 	lis    net.Listener
 	server *http.Server
 	done   chan struct{}
-	// edge is nil until the node belongs to a cluster.
+	// `edge` is nil until the node belongs to a cluster.
 	edge atomic.Pointer[stateserver.Server]
-	// waiting is set while other initial members are missing.
+	// `waiting` is set while other initial members are missing.
 	waiting atomic.Bool
 }
 
-// listenHTTP binds and serves the port of metrics-listen; nil if there is none.
+// listenHTTP binds and serves the metrics-listen port. It returns nil if that port is not configured.
 func listenHTTP(cfg Config, registry *prometheus.Registry) (*httpPort, error) {
 	if cfg.MetricsListen == "" {
 		return nil, nil
@@ -96,11 +96,11 @@ func (p *httpPort) alive() (string, error) {
 	return allWell, nil
 }
 
-// allWell is the health answer of a node without any remark.
+// allWell is the health response of a node that has nothing to report.
 const allWell = "ok"
 
-// ready succeeds if the node serves, or if it has done all it can alone and waits for other nodes. An orchestrator that starts
-// nodes one by one must not block on such a node.
+// `ready` succeeds if the node is serving, or if it has done all it can alone and is waiting for other nodes. An orchestrator that
+// starts nodes one by one must not block on such a node.
 func (p *httpPort) ready() (string, error) {
 	s := p.edge.Load()
 	switch {
@@ -114,14 +114,14 @@ func (p *httpPort) ready() (string, error) {
 	return allWell, s.Ready()
 }
 
-// waits records that other initial members are missing.
+// `waits` records that other initial members are missing.
 func (p *httpPort) waits() {
 	if p != nil {
 		p.waiting.Store(true)
 	}
 }
 
-// address returns where the port is; empty if there is none.
+// `address` returns the port's address, or "" if there is no port.
 func (p *httpPort) address() string {
 	if p == nil {
 		return ""
@@ -129,7 +129,7 @@ func (p *httpPort) address() string {
 	return p.lis.Addr().String()
 }
 
-// health answers 200 with the text from the function check, or 503 with its error.
+// `health` returns a handler that responds with 200 and the text from `check`, or with 503 and its error.
 func health(check func() (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -151,7 +151,7 @@ func (p *httpPort) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
 	if p.server.Shutdown(ctx) != nil {
-		_ = p.server.Close() // a slow reader holds up nobody
+		_ = p.server.Close() // a slow reader must not delay shutdown
 	}
 	<-p.done
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 )
 
-// listenClients binds the port of the clients, and the socket if there is one.
+// listenClients binds the client port, and the Unix socket if one is configured.
 func listenClients(cfg Config) ([]net.Listener, error) {
 	port, err := net.Listen("tcp", cfg.Listen)
 	if err != nil {
@@ -54,8 +54,8 @@ func listenSocket(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// agentAddress returns the address at which other nodes reach an agent that listens on all interfaces: that of the interface which
-// routes to its join addresses. No packet is sent. It returns "" if there is no such interface.
+// agentAddress returns the address at which other nodes reach an agent that listens on all interfaces. That is the address of the
+// interface which routes to the agent's join addresses. No packet is sent. It returns "" if there is no such interface.
 func agentAddress(cfg Config) string {
 	host, port, err := net.SplitHostPort(cfg.PeerListen)
 	if all := host == "" || net.ParseIP(host).IsUnspecified(); !cfg.Agent || cfg.PeerAdvertise != "" || err != nil || !all || port == "0" {
@@ -84,8 +84,8 @@ func closeAll(listeners []net.Listener) (err error) {
 	return err
 }
 
-// reachable returns the address by which others find a port that is bound to an address. A port
-// on all interfaces is found where the peers find the node.
+// `reachable` returns the address at which others can reach a port that is bound to `bound`. For a port that is bound to all
+// interfaces, it uses the host at which peers reach this node.
 func reachable(bound string, peers func() string) string {
 	host, port, err := net.SplitHostPort(bound)
 	if err != nil || !net.ParseIP(host).IsUnspecified() {

@@ -16,7 +16,7 @@ import (
 // memoryLimit is a hard limit on this process's memory. A process that exceeds it is killed or crashes.
 type memoryLimit struct {
 	bytes int64 // math.MaxInt64: none
-	// The field by names the source of the limit, such as cgroup or RLIMIT_DATA.
+	// `by` names the source of the limit, such as cgroup or RLIMIT_DATA.
 	by string
 }
 
@@ -37,8 +37,8 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	log.Info("memory", "limit", mebibytes(limit.bytes), "limited_by", limit.by, "go_limit", mebibytes(debug.SetMemoryLimit(-1)), "budget", mebibytes(cfg.memoryBudget()), "state_cache", mebibytes(cfg.StateCacheBytes))
 }
 
-// heapWithin returns the heap size for a limit. It leaves half of a small limit, or 1 GiB of a large one, for what Go does not
-// count: thread stacks, its own tables, and allocations during a collection.
+// heapWithin returns the heap size for the given memory limit. It leaves half of a small limit, or 1 GiB of a large one, for what
+// Go does not count: thread stacks, its own tables, and allocations during a collection.
 func heapWithin(limit int64) int64 { return max(limit/2, limit-1<<30) }
 
 // memoryBudget returns the memory that jobs may use. Unless the user has set it, that is two thirds of the heap. The rest is for
@@ -54,8 +54,8 @@ func (c Config) memoryBudget() int64 {
 	return heap / 3 * 2
 }
 
-// defaultCache returns the cache size for a node whose user has set none: the usual size, or a fifth of the budget if that is more,
-// as far as the heap allows. The filters and indexes of about 13 GB of state fill 256 MiB by themselves.
+// defaultCache returns the cache size to use if the user has set none. That is the larger of the usual size and a fifth of the
+// budget, capped by what the heap allows. The filters and indexes of about 13 GB of state fill 256 MiB by themselves.
 func defaultCache(usual, budget, heap int64) int64 {
 	const unknown = math.MaxInt64 / 2 // a budget this large says that the memory of the machine is not known
 	if budget < unknown {
@@ -64,8 +64,8 @@ func defaultCache(usual, budget, heap int64) int64 {
 	return min(usual, cacheWithin(heap))
 }
 
-// cacheWithin returns the largest cache for a heap, which is a quarter of it. The heap must also hold the data that is being read
-// and written.
+// cacheWithin returns the largest cache size for the given heap size, which is a quarter of the heap. The heap must also hold the
+// data that is being read and written.
 func cacheWithin(heap int64) int64 { return max(heap/4, 1<<20) }
 
 func mebibytes(n int64) string {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// clientCredentials reads the files of the client port, nil where it has no TLS.
+// clientCredentials reads the TLS files of the client port. It returns nil if that port does not use TLS.
 func clientCredentials(cfg Config) (credentials.TransportCredentials, error) {
 	files := clientFiles(cfg.TLS)
 	if files.Cert.Name == "" {

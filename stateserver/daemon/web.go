@@ -21,8 +21,9 @@ import (
 const (
 	webIdleTimeout = 2 * time.Minute
 	webHeaderBytes = 64 << 10
-	// webStreamBytes is what HTTP/2 buffers of a body that its handler does not read yet. webConnBytes is the same for a connection;
-	// it has room for all requests that may wait, so that they cannot block the one that is being read.
+	// webStreamBytes is the number of body bytes that HTTP/2 buffers for a request whose handler is not reading yet. webConnBytes
+	// is the corresponding limit for a connection. It has room for all waiting requests, so that they cannot block the one that is
+	// being read.
 	webStreamBytes, webConnBytes = 128 << 10, 16 << 20
 	// webGrace is how long a closing node lets requests finish.
 	webGrace = 100 * time.Millisecond
@@ -31,7 +32,7 @@ const (
 // webPorts holds the ports of rest-listen and console-listen. Each is nil if its key is not set.
 type webPorts struct{ rest, console *webPort }
 
-// listenWeb binds the ports. Connections wait until serve is called.
+// listenWeb binds the ports. Connections wait until `serve` is called.
 func listenWeb(cfg Config) (*webPorts, error) {
 	var w webPorts
 	var err error
@@ -66,7 +67,7 @@ func (w *webPorts) serve(cfg Config, s *stateserver.Server) error {
 	return nil
 }
 
-// The method close may be called more than once.
+// The method `close` may be called more than once.
 func (w *webPorts) close() {
 	w.rest.close()
 	w.console.close()
@@ -78,7 +79,7 @@ func (d *Daemon) RESTAddress() string { return reachable(d.web.rest.address(), d
 // ConsoleAddress returns the host:port of the web console, or "" if it is off.
 func (d *Daemon) ConsoleAddress() string { return reachable(d.web.console.address(), d.ClientAddress) }
 
-// tellWeb logs where the ports are.
+// tellWeb logs the addresses of the web ports.
 func (d *Daemon) tellWeb() {
 	scheme := "http://"
 	if d.cfg.TLS.Client.CertFile != "" {
@@ -96,13 +97,13 @@ func (d *Daemon) tellWeb() {
 type webPort struct {
 	key, listen string
 	lis         net.Listener
-	// tls is nil where the port has none.
+	// `tls` is nil if the port does not use TLS.
 	tls *tls.Config
 	log *slog.Logger
 	// server is nil until the port is served.
 	server *http.Server
 	done   chan struct{}
-	// closing, if set, ends the streams of the handler.
+	// `closing`, if set, is called to end the handler's streams.
 	closing func()
 }
 

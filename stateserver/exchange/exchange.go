@@ -16,7 +16,7 @@ import (
 
 // Config holds the settings and dependencies of an Exchange.
 type Config struct {
-	// Context ends all links.
+	// Context closes all links when it ends.
 	Context context.Context
 	// NodeID is the id of this node. Targets on this node receive their frames by a direct call.
 	NodeID string
@@ -37,7 +37,7 @@ type Assignment struct {
 	Parallelism, KeyGroupStart, KeyGroupEnd uint32
 	AtLeastOnce, EventTime                  bool
 	Inputs, Outputs                         []coordinator.EdgeView
-	// MaxIdleLag is as in watermark.Strategy.
+	// MaxIdleLag has the same meaning as in watermark.Strategy.
 	MaxIdleLag time.Duration
 }
 
@@ -48,7 +48,7 @@ type Client interface {
 	Input(m *holdfastv1.Input)
 	// Watermark delivers a watermark, in order with the inputs. The client answers each with Port.WatermarkPassed.
 	Watermark(m watermark.Mark)
-	// Answered acknowledges the client's messages with an edge_id, up to a sequence number.
+	// Answered acknowledges the client's messages that have an edge_id, up to the given sequence number.
 	Answered(throughOutputSeq uint64)
 	// CutDue reports that the checkpoint's Barrier may be sent to the client once this node sees the checkpoint pending. Either the
 	// barriers are aligned, or the checkpoint is taken unaligned.
@@ -63,27 +63,27 @@ type Exchange struct {
 	limits limits // of its queues
 
 	mu sync.RWMutex
-	// The field open holds all open ports. The field total sums the counters of closed ports.
+	// The field `open` holds all open ports. The field `total` sums the counters of closed ports.
 	open  map[*Port]bool
 	total Counters
 	// ports holds the open ports of subtasks with inputs.
 	ports map[uint64]*Port
-	// The field early holds the frames that arrived before their subtask's port was opened. The field ended holds the epochs whose
-	// ports were closed.
+	// `early` holds the frames that arrived before their subtask's port was opened. `ended` holds the epochs whose ports were
+	// closed.
 	early map[uint64]*early
 	ended map[uint64]ended
-	// lingering holds finished senders whose frames other nodes have not acknowledged yet.
+	// `lingering` holds finished senders whose frames other nodes have not acknowledged yet.
 	lingering map[*sender]bool
 	links     map[string]*nodeLink
 	// streams counts the streams that other nodes have opened.
 	streams uint64
 }
 
-// The type early holds, in order, the frames of an epoch that this node has not started yet.
+// The type `early` holds, in order, the frames of an epoch that this node has not started yet.
 type early struct {
 	epoch  uint64
 	frames []earlyFrame
-	// The field from is the origin of each sender's newest frame, and the field received is that frame's number.
+	// `from` holds the origin of each sender's newest frame, and `received` holds that frame's number.
 	from     map[uint64]origin
 	received map[uint64]uint64
 }
@@ -93,10 +93,10 @@ type earlyFrame struct {
 	f      *frame
 }
 
-// The type ended describes a port that was closed.
+// The type `ended` describes a port that was closed.
 type ended struct {
 	epoch    uint64
-	finished bool // its senders still need their acknowledgements
+	finished bool // the subtask has finished, but its senders still need acknowledgements
 }
 
 // New creates the exchange of a node.
@@ -147,7 +147,7 @@ func (x *Exchange) register(p *Port) (answers []answer) {
 	return answers
 }
 
-// closed records that a port is closed, so that its frames are dropped. The flag finished is set if the subtask has finished.
+// `closed` records that a port is closed, so that its frames are dropped. The flag `finished` is set if the subtask has finished.
 func (x *Exchange) closed(p *Port, finished bool) {
 	c := p.Counters()
 	x.mu.Lock()
@@ -179,7 +179,7 @@ func (x *Exchange) deliver(w way, f *frame, from origin) (through uint64) {
 	return p.in.receive(w.sender, f, from)
 }
 
-// keep stores a frame of an epoch that this node has not started yet. If the port was opened meanwhile, it returns the port
+// `keep` stores a frame of an epoch that this node has not started yet. If the port was opened meanwhile, it returns the port
 // instead.
 func (x *Exchange) keep(w way, f *frame, from origin) (p *Port, through uint64) {
 	x.mu.Lock()
@@ -233,7 +233,8 @@ func (x *Exchange) Sweep(epochOf func(subtask uint64) uint64) {
 	}
 }
 
-// drop forgets the epochs before the given ones, and returns the lingering senders whose epoch has ended.
+// `drop` forgets each subtask's epochs that are older than its epoch in `now`. It returns the lingering senders whose epoch has
+// ended.
 func (x *Exchange) drop(now map[uint64]uint64) (over []*sender) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -260,7 +261,7 @@ func (x *Exchange) linger(s *sender) {
 	x.lingering[s] = true
 }
 
-// left forgets a sender that has nothing to send.
+// `left` forgets a sender that has nothing more to send.
 func (x *Exchange) left(s *sender) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

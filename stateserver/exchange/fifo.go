@@ -8,7 +8,7 @@ type fifo[T any] struct {
 
 func (f *fifo[T]) len() int { return len(f.items) - f.head }
 
-// at returns the i-th item from the head.
+// `at` returns the i-th item from the head.
 func (f *fifo[T]) at(i int) *T { return &f.items[f.head+i] }
 
 func (f *fifo[T]) push(v T) {

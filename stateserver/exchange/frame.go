@@ -27,13 +27,13 @@ type frame struct {
 	batch      *holdfastv1.OutputBatch
 	checkpoint uint64 // of a barrier
 	mark       watermark.Mark
-	// cost is the number of bytes that the frame counts for in a queue.
+	// `cost` is the number of bytes that a queue charges for the frame.
 	cost int
-	// message is the client's message that the frame came from, or nil.
+	// `message` is the client's message that the frame came from, or nil.
 	message *message
 }
 
-// way identifies one sequence of frames, which are numbered consecutively.
+// `way` identifies the sequence of frames from one sender to one target in one epoch. The frames are numbered consecutively.
 type way struct{ epoch, sender, target uint64 }
 
 // frameCost and recordCost are the overheads of a frame and of a record, in addition to keys and values.

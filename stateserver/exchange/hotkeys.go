@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// manyLooks is roughly how many keys are sampled between two calls of the method take. A fast subtask samples only some of its
+	// manyLooks is roughly how many keys are sampled between two calls of the method `take`. A fast subtask samples only some of its
 	// keys.
 	manyLooks, firstEvery = 1000, 32
-	// maxCounted bounds the keys that are counted, and maxKeyShown the bytes that are kept of each.
+	// maxCounted limits the number of keys that are counted. maxKeyShown limits the number of bytes that are kept of each key.
 	maxCounted, maxKeyShown = 64, 100
 	// fewLooks is the minimum sample size for a meaningful share. hotPercent is the share from which a key is hot.
 	fewLooks, hotPercent = 50, 10
@@ -20,17 +20,17 @@ const (
 )
 
 // hotKeys finds the keys that are most frequent in a sample of a subtask's records. It uses the algorithm of Misra and Gries
-// (1982): no key's count is too high, and none is too low by more than 2 % of the sample. A record of a fast subtask costs about a
-// nanosecond.
+// (1982): no key's count is too high, and none is too low by more than 2 % of the sample. For a fast subtask, sampling costs about
+// a nanosecond per record.
 type hotKeys struct {
 	counts map[string]int
 	looks  int
-	// The field records counts the records since the last call of the method take. The field every is the sampling interval, in
-	// records, and the field skip is the number of records before the next sample.
+	// The field `records` counts the records since the last call of the method `take`. The field `every` is the sampling interval, in
+	// records, and the field `skip` is the number of records before the next sample.
 	records, every, skip int
 }
 
-// look samples the keys of a batch.
+// `look` samples the keys of a batch.
 func (h *hotKeys) look(b *holdfastv1.OutputBatch) {
 	n := len(b.KeyLengths)
 	h.records += n
@@ -65,7 +65,7 @@ func (h *hotKeys) count(key []byte) {
 	}
 }
 
-// take returns the hot keys, and halves the counts so far.
+// `take` returns the hot keys, and halves the accumulated counts.
 func (h *hotKeys) take() (hot []*holdfastv1.HotKey) {
 	h.every, h.records = max(h.records/manyLooks, 1), 0
 	if h.looks < fewLooks {

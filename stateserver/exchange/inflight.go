@@ -19,8 +19,8 @@ type InFlight struct {
 	over bool
 }
 
-// Wait waits for the barriers of all senders, and returns the records that came before them. It returns at once if the barriers had arrived by
-// the cut. The only error is that of ctx, which the caller must end when the checkpoint is decided.
+// Wait waits for the barriers of all senders, and returns the records that came before them. It returns at once if the barriers had
+// arrived by the cut. The only error is that of ctx, which the caller must cancel when the checkpoint completes or is aborted.
 func (f *InFlight) Wait(ctx context.Context) (*holdfastv1.InFlight, error) {
 	select {
 	case <-f.done:
@@ -60,7 +60,7 @@ func (f *InFlight) add(e *coordinator.EdgeView, b *holdfastv1.OutputBatch) {
 	}
 }
 
-// InFlight returns what is in flight at the cut of a checkpoint, nil if nothing can be.
+// InFlight returns the records that are in flight at the checkpoint's cut, or nil if there cannot be any.
 func (p *Port) InFlight(checkpoint uint64) *InFlight {
 	if p.in == nil {
 		return nil
@@ -73,8 +73,8 @@ func (p *Port) InFlight(checkpoint uint64) *InFlight {
 	return nil
 }
 
-// Restore queues the in-flight records of the restored checkpoint ahead of all new input (rule X12). The parameter old has the
-// records of all subtasks, in order. Call it before Begin.
+// Restore queues the in-flight records of the restored checkpoint ahead of all new input (rule X12). `old` holds the records of all
+// subtasks, in order. Call it before Begin.
 func (p *Port) Restore(old []*holdfastv1.InFlight) {
 	if p.in == nil {
 		return
@@ -96,8 +96,8 @@ func (p *Port) Restore(old []*holdfastv1.InFlight) {
 	p.in.restore(frames)
 }
 
-// share returns this subtask's share of an old subtask's in-flight records, or nil. Keyed records go by key group; other records
-// all go to one subtask, chosen by index. Withdrawals go to every subtask.
+// `share` returns this subtask's share of an old subtask's in-flight records, or nil. Keyed records are assigned by key group. All
+// other records go to one subtask, chosen by index. Withdrawals go to every subtask.
 func (a *Assignment) share(e *coordinator.EdgeView, old *holdfastv1.InFlight, b *holdfastv1.OutputBatch) *holdfastv1.OutputBatch {
 	switch {
 	case old.Parallelism == a.Parallelism:
@@ -189,7 +189,7 @@ func (q *queue) cutEarly() bool {
 	return q.allThere() && q.waiting() <= q.mayFly
 }
 
-// waiting estimates the size of the unprocessed records once they are merged. The caller holds mu.
+// `waiting` estimates the size of the unprocessed records once they are merged. The caller holds mu.
 func (q *queue) waiting() (bytes int) {
 	for i := range q.hand.len() {
 		if g := q.hand.at(i); g.batch != nil {
@@ -224,9 +224,9 @@ func (q *queue) beginCut(checkpoint uint64) {
 	})
 }
 
-// fly collects the in-flight records of an unaligned checkpoint, starting at the given record of an input. It returns false if the
-// client has already processed that input, or was never sent it. Held frames come after the barriers, and are not in the queue's
-// line yet. The caller holds mu.
+// `fly` collects the in-flight records of an unaligned checkpoint, starting at the given record of an input. It returns false if
+// the client has already processed that input, or was never sent it. Held frames come after the barriers, and are not in the
+// queue's line yet. The caller holds mu.
 func (q *queue) fly(seq uint64, record uint32) bool {
 	f := &InFlight{
 		checkpoint: q.newest, done: make(chan struct{}),
@@ -259,7 +259,7 @@ func (q *queue) fly(seq uint64, record uint32) bool {
 	return true
 }
 
-// landed completes the in-flight records once the barriers of all senders have arrived. The caller holds mu.
+// `landed` marks the in-flight records as complete once the barriers of all senders have arrived. The caller holds mu.
 func (q *queue) landed() {
 	if q.flight != nil && !q.flight.isDone() && q.allThere() {
 		close(q.flight.done)

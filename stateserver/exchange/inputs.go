@@ -14,15 +14,15 @@ import (
 // maxPassed limits how many frames the records of an input may overtake.
 const maxPassed = 256
 
-// hasRoom reports whether the client can take another input. While it is busy with one, small frames accumulate. The caller holds
-// mu.
+// hasRoom reports whether the client can take another input. While the client is busy with an input, small frames accumulate. The
+// caller holds mu.
 func (q *queue) hasRoom() bool {
 	return q.handInputs == 0 ||
 		q.handInputs < q.limits.maxInHand && q.handBytes < q.limits.inHandBytes && q.came-q.left-q.handBytes >= q.limits.gatherBytes
 }
 
-// give builds an input from the first frame of the line, and from later frames of the same edge that may join it. The caller holds
-// mu.
+// `give` builds an input from the first frame in `line`, and from later frames of the same edge that may be merged with it. The
+// caller holds mu.
 func (q *queue) give() *holdfastv1.Input {
 	edge := q.line.at(0).f.edge
 	batches, cost := q.gather(edge)
@@ -39,8 +39,8 @@ func (q *queue) give() *holdfastv1.Input {
 	return m
 }
 
-// gather removes the acknowledged frames of an edge from the line. They may overtake frames of other edges, and watermarks that
-// would make none of their records late, but never a barrier or an end (rule X6). The caller holds mu.
+// `gather` removes the acknowledged frames of an edge from `line`. They may overtake frames of other edges, and watermarks that
+// would make none of their records late, but never a barrier or an end marker (rule X6). The caller holds mu.
 func (q *queue) gather(edge uint32) (batches []*holdfastv1.OutputBatch, cost int) {
 	batches, passed := q.inputBatches[:0], q.passedOver[:0]
 	seen := 0
@@ -70,7 +70,7 @@ func (q *queue) gather(edge uint32) (batches []*holdfastv1.OutputBatch, cost int
 	return batches, cost
 }
 
-// isLate reports whether a batch has a record at or before a watermark.
+// isLate reports whether a batch has a record at or before the given watermark.
 func isLate(b *holdfastv1.OutputBatch, time int64) bool {
 	return time != watermark.None && (len(b.TimestampsMs) == 0 || slices.Min(b.TimestampsMs) <= time)
 }
@@ -79,18 +79,18 @@ func isLate(b *holdfastv1.OutputBatch, time int64) bool {
 type pace struct {
 	bytes int
 	busy  time.Duration
-	// lastDone is when its newest input was processed.
+	// lastDone is the time at which the client finished its newest input.
 	lastDone time.Time
-	// The field quickest is the shortest processing time of an input since W was last at its minimum.
+	// The field `quickest` is the shortest processing time of an input since W was last at its minimum.
 	quickest time.Duration
 }
 
-// An input may take seconds however few records it has, as with asynchronous calls. W may then take fixedShare times as long as the quickest
-// input, up to longestHorizon. Otherwise such a client would get its records one by one.
+// An input may take seconds however few records it has, as with asynchronous calls. Processing W bytes may then take fixedShare
+// times as long as the quickest input, up to longestHorizon. Otherwise such a client would get its records one by one.
 const fixedShare, longestHorizon = 3, 30 * time.Second
 
-// follow records a processed input, and sets W to the amount that the client processes in limits.horizon. An aligned checkpoint has
-// to wait until that amount is processed. The caller holds mu.
+// `follow` records a processed input, and sets W to the amount that the client processes in limits.horizon. An aligned checkpoint
+// has to wait until that amount is processed. The caller holds mu.
 func (q *queue) follow(g *given) {
 	if q.limits.firstBytes == 0 {
 		return

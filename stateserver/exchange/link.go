@@ -9,7 +9,7 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
-// reconnect is the pause before a broken link is reopened. It doubles each time, up to reconnectMax.
+// `reconnect` is the pause before a broken link is reopened. It doubles each time, up to reconnectMax.
 const reconnect, reconnectMax = 20 * time.Millisecond, 320 * time.Millisecond
 
 // nodeLink carries frames to another node. It exists while any sender on this node has a target there.
@@ -24,7 +24,7 @@ type nodeLink struct {
 	wake     chan struct{}
 }
 
-// join attaches a channel to the link to a node.
+// `join` attaches a channel to the link that leads to the given node.
 func (x *Exchange) join(node string, c *channel) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -41,7 +41,7 @@ func (x *Exchange) join(node string, c *channel) {
 	l.channels[c.way] = c
 }
 
-// part detaches a channel from its link, and closes the link if no channel is left.
+// `part` detaches a channel from its link, and closes the link if no channel is left.
 func (x *Exchange) part(c *channel) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -55,7 +55,7 @@ func (x *Exchange) part(c *channel) {
 	}
 }
 
-// wants notes that a channel has frames for the stream.
+// `wants` records that a channel has frames to send on the stream.
 func (l *nodeLink) wants(c *channel) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,7 +88,7 @@ func (l *nodeLink) run(ctx context.Context) {
 	}
 }
 
-// stream sends on one stream until it breaks. It first resends all unacknowledged frames.
+// `stream` sends frames on one stream until the stream breaks. It first resends all unacknowledged frames.
 func (l *nodeLink) stream(ctx context.Context) error {
 	conn, err := l.x.cfg.Connect(l.node)
 	if err != nil {
@@ -138,7 +138,7 @@ func (l *nodeLink) all() (out []*channel) {
 	return out
 }
 
-// next waits for a channel with frames; channels take turns. It returns nil when the stream has ended.
+// `next` waits for a channel with frames; channels take turns. It returns nil when the stream has ended.
 func (l *nodeLink) next(ctx context.Context) *channel {
 	for ctx.Err() == nil {
 		l.mu.Lock()

@@ -41,7 +41,7 @@ func originBytes(b *holdfastv1.OutputBatch) int {
 	return n
 }
 
-// makeRoomForOrigins gives a part of a batch the columns that the batch has.
+// makeRoomForOrigins allocates origin columns in the part `to` if the batch `from` has them.
 func makeRoomForOrigins(to, from *holdfastv1.OutputBatch) {
 	if !hasOrigins(from) {
 		return
@@ -99,7 +99,7 @@ type originKey struct {
 	stamp           string
 }
 
-// isForAll reports whether record i is a withdrawal without a key. Any subtask may have the values that it takes back.
+// isForAll reports whether record i is a withdrawal without a key. Any subtask may hold the values that it withdraws.
 func isForAll(b *holdfastv1.OutputBatch, i int) bool {
 	if b.KeyLengths[i] != 0 || !hasOrigins(b) {
 		return false

@@ -36,7 +36,7 @@ func (p *Port) Begin() {
 	}
 }
 
-// Emit sends output of the client along an edge. An error ends the attempt.
+// Emit sends the client's output along an edge. An error ends the attempt.
 func (p *Port) Emit(outputSeq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdfastv1.Error {
 	return p.out.emit(outputSeq, edge, b)
 }
@@ -81,7 +81,7 @@ func (p *Port) FirstBarrier(checkpoint uint64) time.Time {
 	return p.in.began
 }
 
-// HotKeys returns the keys that came most often since the last call, with their shares.
+// HotKeys returns the keys that were most frequent since the last call, with their shares.
 func (p *Port) HotKeys() []*holdfastv1.HotKey {
 	if p.in == nil {
 		return nil

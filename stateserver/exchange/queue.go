@@ -17,7 +17,7 @@ import (
 type limits struct {
 	// A frame is acknowledged once it is within the window W of rule X5. W starts at firstBytes and grows up to queueBytes.
 	queueBytes, firstBytes int
-	// horizon is how long the client may take to process W bytes.
+	// `horizon` is how long the client may take to process W bytes.
 	horizon time.Duration
 	// maxInHand and inHandBytes limit the inputs that a client has received but not processed. inHandBytes is below queueBytes.
 	maxInHand, inHandBytes int
@@ -36,7 +36,8 @@ var defaultLimits = limits{
 // answerer receives the acknowledgements of frames.
 type answerer interface{ answer(w way, through uint64) }
 
-// origin is where a frame came from. Of two streams of one node the one with the higher order is newer.
+// `origin` identifies the stream that a frame came from. Of two streams from the same node, the one with the higher `order` is
+// newer.
 type origin struct {
 	to    answerer
 	order uint64
@@ -52,35 +53,35 @@ type queue struct {
 
 	mu     sync.Mutex
 	keys   hotKeys
-	inlets []*inlet // by the order of the senders in the assignment
+	inlets []*inlet // in the order of the senders in the assignment
 	of     map[uint64]*inlet
 	begun  bool // the client has received its Assign message
 	closed bool
 	failed *holdfastv1.Error
 
-	// The field line holds the frames that may go to the client, in order. The field open counts the frames at its start that have
+	// The field `line` holds the frames that may go to the client, in order. The field `open` counts the frames at its start that have
 	// been acknowledged.
 	line fifo[entry]
 	open int
-	// The field window is W. The field short is set if a frame has had to wait since W last changed.
+	// The field `window` is W. The field `short` is set if a frame has had to wait since W last changed.
 	window int
 	short  bool
 	pace   pace
-	// The field hand holds the inputs that the client has received. It also holds barriers and ends, which take effect once the
-	// client has processed the inputs before them.
+	// The field `hand` holds the inputs that the client has received. It also holds barriers and end markers, which take effect
+	// once the client has processed the inputs before them.
 	hand         fifo[given]
 	handInputs   int
 	handBytes    int
 	sent, last   uint64 // the newest input_seq, and the input_seq that had Input.last
-	came, left   int    // bytes that have entered the line, and bytes that have been processed
+	came, left   int    // bytes that have entered `line`, and bytes that have been processed
 	heldBytes    int
 	memory       *budget.Account
 	processed    uint64    // input_seq
-	ends         int       // senders whose end has been reached
-	newest       uint64    // the newest checkpoint of which a barrier has arrived (rule X9)
-	began        time.Time // when its first barrier arrived
+	ends         int       // number of senders whose end has been reached
+	newest       uint64    // the newest checkpoint for which a barrier has arrived (rule X9)
+	began        time.Time // when that checkpoint's first barrier arrived
 	over         uint64    // the newest checkpoint that holds back no frames, because it has been cut here or is decided
-	pending      uint64    // checkpoint that this node has seen pending
+	pending      uint64    // the checkpoint that this node has seen as pending
 	mayFly       int       // bytes that may be in flight at its cut; 0 means aligned
 	early        uint64    // the newest checkpoint that is taken unaligned
 	flight       *InFlight
@@ -104,26 +105,27 @@ type inlet struct {
 	answered uint64
 	told     uint64
 	due      bool // it is in queue.due
-	// While the flag holding is set, the frames that follow a barrier are collected in the field held.
+	// While the flag `holding` is set, the frames that follow a barrier are collected in the field `held`.
 	holding bool
 	held    fifo[*frame]
 	barrier uint64 // the newest barrier that has arrived
 	counted uint64 // the newest barrier before which everything is processed
-	// The flag finished is set once the sender's last frame has arrived. The flag gone is set once everything before that frame is
+	// The flag `finished` is set once the sender's last frame has arrived. The flag `gone` is set once everything before that frame is
 	// processed.
 	finished, gone bool
 	// passedTime is the sender's newest watermark that the input being built has overtaken.
 	passedTime int64
 }
 
-// entry is a frame in the line. The field at is the value of queue.came before the frame arrived.
+// `entry` is a frame in queue.line. `at` is the value of queue.came before the frame arrived.
 type entry struct {
 	f  *frame
 	in *inlet
 	at int
 }
 
-// The type given describes an input that the client has received, or a barrier, an end or a watermark that follows such an input.
+// The type `given` describes an input that the client has received, or a barrier, an end marker or a watermark that follows such an
+// input.
 type given struct {
 	seq   uint64 // 0: it is no input
 	since time.Time
@@ -132,7 +134,7 @@ type given struct {
 	batch *holdfastv1.OutputBatch
 	f     *frame
 	in    *inlet
-	// The field mark is the number of a watermark, and the field time is its value. A watermark follows an input.
+	// The field `mark` is the number of a watermark, and the field `time` is its value. A watermark follows an input.
 	mark  uint64
 	time  watermark.Mark
 	after uint64
@@ -215,16 +217,16 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 	return in.told
 }
 
-// account charges what the queue holds to its job. The caller holds mu.
+// `account` charges the queue's contents to its job's memory budget. The caller holds mu.
 func (q *queue) account() { q.memory.Set(int64(q.came - q.left + q.heldBytes)) }
 
-// push puts a frame at the end of the line. The caller holds mu.
+// `push` appends a frame to `line`. The caller holds mu.
 func (q *queue) push(in *inlet, f *frame) {
 	q.line.push(entry{f: f, in: in, at: q.came})
 	q.came += f.cost
 }
 
-// release moves the held frames into the line. The caller holds mu.
+// `release` moves the held frames into `line`. The caller holds mu.
 func (q *queue) release() {
 	for _, in := range q.inlets {
 		in.holding = false
@@ -236,7 +238,7 @@ func (q *queue) release() {
 }
 
 // advance acknowledges the frames that fit into the window (rule X5), and wakes the port if it has work. The caller itself delivers
-// the acknowledgements of the sender in the parameter own. The caller holds mu.
+// the acknowledgements of the sender in the parameter `own`. The caller holds mu.
 func (q *queue) advance(own *inlet) {
 	q.account()
 	for q.open < q.line.len() {
@@ -310,7 +312,7 @@ func (q *queue) giveLast() *holdfastv1.Input {
 	return &holdfastv1.Input{FencingToken: q.epoch, InputSeq: q.sent, Batch: &holdfastv1.OutputBatch{}, Last: true}
 }
 
-// pop removes the first entry of the line, which must be acknowledged. The caller holds mu.
+// `pop` removes the first entry from `line`. That entry must be acknowledged. The caller holds mu.
 func (q *queue) pop() entry {
 	q.open--
 	return q.line.pop()
@@ -329,7 +331,7 @@ func (q *queue) done(through uint64) *holdfastv1.Error {
 	return nil
 }
 
-// reached releases the inputs that the client has processed, and counts the barriers that follow them. The caller holds mu.
+// `reached` releases the inputs that the client has processed, and counts the barriers that follow them. The caller holds mu.
 func (q *queue) reached() {
 	for q.hand.len() > 0 {
 		g := q.hand.at(0)
@@ -380,7 +382,7 @@ func (q *queue) check() {
 	q.port.wake()
 }
 
-// passed handles BarrierPassed, and releases the frames held for the checkpoint.
+// `passed` handles BarrierPassed, and releases the frames held for the checkpoint.
 func (q *queue) passed(checkpoint, seq uint64, record uint32) *holdfastv1.Error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -404,7 +406,7 @@ func (q *queue) passed(checkpoint, seq uint64, record uint32) *holdfastv1.Error 
 	return nil
 }
 
-// decided releases the frames held for a checkpoint that has completed or been aborted (rule X9).
+// `decided` releases the frames held for a checkpoint that has completed or been aborted (rule X9).
 func (q *queue) decided(checkpoint uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -414,7 +416,7 @@ func (q *queue) decided(checkpoint uint64) {
 	q.end(checkpoint)
 }
 
-// end finishes this queue's part in a checkpoint. The caller holds mu.
+// `end` finishes this queue's part in a checkpoint. The caller holds mu.
 func (q *queue) end(checkpoint uint64) {
 	q.over = max(q.over, checkpoint)
 	if q.newest <= q.over {
@@ -449,14 +451,15 @@ func (q *queue) fail(why string) {
 	}
 }
 
-// answer is an acknowledgement that is due to a sender.
+// `answer` is an acknowledgement that is due to be sent to a sender.
 type answer struct {
 	to answerer
 	way
 	through uint64
 }
 
-// answers appends the acknowledgements that are due. It also returns a checkpoint that may be cut and a failure, each only once.
+// `answers` appends the acknowledgements that are due. It also returns any checkpoint that may be cut and any failure. Each of
+// those is returned only once.
 func (q *queue) answers(out []answer) (_ []answer, cutDue uint64, failed *holdfastv1.Error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

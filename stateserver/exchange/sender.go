@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// OutputsInFlight is the most messages with an edge_id that a client may have unacknowledged (U in rule X5).
+	// OutputsInFlight is the maximum number of unacknowledged messages with an edge_id that a client may have (U in rule X5).
 	OutputsInFlight = 8
 	// maxUnanswered limits the unacknowledged bytes of an attempt. One record may emit more than the window holds.
 	maxUnanswered = 256 << 20
@@ -36,12 +36,12 @@ type sender struct {
 	finished bool
 	closed   bool
 	gone     bool // nothing is sent any more
-	// full is when the client ran out of room, or zero if it has room.
+	// `full` is the time at which the client ran out of room, or zero if it has room.
 	full  time.Time
 	count Counters
 }
 
-// message is a message of the client that is in flight.
+// `message` is an in-flight message from the client.
 type message struct {
 	seq  uint64
 	left int // frames without an answer
@@ -52,14 +52,14 @@ type message struct {
 type channel struct {
 	way
 	s *sender
-	// link leads to the target's node. It is nil if the target is on this node.
+	// `link` leads to the target's node. It is nil if the target is on this node.
 	link *nodeLink
-	// The field number is the newest frame's number, and the field open holds the unacknowledged frames. The field sent counts how
+	// The field `number` is the newest frame's number, and the field `open` holds the unacknowledged frames. The field `sent` counts how
 	// many of those have been written to the link's stream. The sender's mu guards these fields.
 	number uint64
 	open   fifo[*frame]
 	sent   int
-	// ready is set while the channel is in the link's ready list. The link's mu guards it.
+	// `ready` is set while the channel is in the link's ready list. The link's mu guards it.
 	ready bool
 }
 
@@ -134,7 +134,7 @@ func (s *sender) emit(seq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdf
 	return nil
 }
 
-// send numbers a frame and gives it to its target or to the link. The caller holds mu.
+// `send` assigns a number to a frame, and passes the frame to its target or to the link. The caller holds mu.
 func (s *sender) send(c *channel, f *frame) {
 	c.number++
 	f.number = c.number
@@ -168,7 +168,7 @@ func (s *sender) barrier(checkpoint uint64) {
 	s.sendAll(frame{kind: barrier, checkpoint: checkpoint})
 }
 
-// end tells the targets that no more records follow (rule X11).
+// `end` tells the targets that no more records follow (rule X11).
 func (s *sender) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -207,8 +207,8 @@ func (c *channel) drop(through uint64) {
 	}
 }
 
-// settle determines which messages can be acknowledged to the client, and ends a closed port that has nothing left to send. The
-// caller holds mu.
+// settle determines which messages can be acknowledged to the client, and shuts down a closed port that has nothing left to send.
+// The caller holds mu.
 func (s *sender) settle() {
 	for s.messages.len() > 0 && (*s.messages.at(0)).left == 0 {
 		m := s.messages.pop()
@@ -230,7 +230,7 @@ func (s *sender) settle() {
 	}
 }
 
-// next returns the sequence number to acknowledge to the client, or 0 if there is nothing new.
+// `next` returns the sequence number to acknowledge to the client, or 0 if there is nothing new.
 func (s *sender) next() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -263,7 +263,7 @@ func (s *sender) counters() Counters {
 	return c
 }
 
-// leave releases the links if nothing is left to send. The caller holds mu.
+// `leave` releases the links if nothing is left to send. The caller holds mu.
 func (s *sender) leave() bool {
 	if s.finished && !s.gone {
 		for _, c := range s.channels {
@@ -304,7 +304,7 @@ func (c *channel) take() (f *frame, more bool) {
 	return f, c.sent < c.open.len()
 }
 
-// The method again marks all unacknowledged frames for resending on a new stream.
+// The method `again` marks all unacknowledged frames for resending on a new stream.
 func (c *channel) again() {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()

@@ -58,7 +58,7 @@ func (x *Exchange) Serve(s internalv1.PeerService_ExchangeServer) error {
 	}
 }
 
-// send sends answers until the stream ends.
+// `send` sends acknowledgements until the stream ends.
 func (r *replies) send(ctx context.Context, s internalv1.PeerService_ExchangeServer) {
 	for {
 		select {

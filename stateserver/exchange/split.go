@@ -14,19 +14,19 @@ import (
 // maxBatchBytes bounds a batch on the wire, so that it fits into every message that it travels in.
 const maxBatchBytes = link.MaxMessageBytes - 256
 
-// toAll is the target of a record that goes to every subtask. Parallelism is below it.
+// toAll is the target index of a record that goes to every subtask. Any valid parallelism is less than toAll.
 const toAll = 1<<16 - 1
 
 // outgoing is the sender's side of an edge.
 type outgoing struct {
 	coordinator.EdgeView
 	index    int        // of the sender
-	channels []*channel // by the index of the target
-	// ofGroup is the index of the target of each key group, for HASH.
+	channels []*channel // indexed by target
+	// ofGroup maps each key group to the index of its target, for HASH edges.
 	ofGroup []uint16
-	// turn is the target of the next record, for REBALANCE.
+	// `turn` is the target of the next record, for REBALANCE edges.
 	turn int
-	// targets and parts are reused for each batch.
+	// `targets` and `parts` are reused for each batch.
 	targets []uint16
 	parts   []part
 }
@@ -106,7 +106,7 @@ func (o *outgoing) violation(rule, what string) *holdfastv1.Error {
 	return failure.Violation(rule, fmt.Sprintf("SinkOutput for edge %d, from %s to %s: %s", o.ID, o.FromUID, o.OperatorUID, what))
 }
 
-// sum returns the total bytes in a column of lengths, each stored plus one.
+// `sum` returns the total of a column of lengths. Each stored value is the length plus one.
 func sum(lengths []uint32) (n uint64) {
 	for _, l := range lengths {
 		n += uint64(l)
@@ -117,7 +117,7 @@ func sum(lengths []uint32) (n uint64) {
 	return n
 }
 
-// bytesOf converts a length that is stored plus one to a number of bytes.
+// bytesOf converts a stored length, which is the real length plus one, to a number of bytes.
 func bytesOf(length uint32) int {
 	if length == 0 {
 		return 0
@@ -217,7 +217,7 @@ func newBatch(records, keys, values int) *holdfastv1.OutputBatch {
 	}
 }
 
-// pieces splits a batch that exceeds the message limit into batches that fit.
+// `pieces` splits a batch that exceeds the message limit into batches that fit.
 func (o *outgoing) pieces(b *holdfastv1.OutputBatch, limit int) ([]*holdfastv1.OutputBatch, *holdfastv1.Error) {
 	size := wireBytes(b, limit)
 	n := len(b.KeyLengths)
@@ -241,7 +241,7 @@ func (o *outgoing) pieces(b *holdfastv1.OutputBatch, limit int) ([]*holdfastv1.O
 	return append(first, second...), e
 }
 
-// merge makes one batch of several.
+// `merge` combines several batches into one.
 func merge(batches []*holdfastv1.OutputBatch) *holdfastv1.OutputBatch {
 	if len(batches) == 1 {
 		return batches[0]

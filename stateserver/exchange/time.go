@@ -11,15 +11,16 @@ import (
 
 // queueTime tracks the event time of the input that a queue gives to its client (rule X13). The queue's mu guards it.
 type queueTime struct {
-	// The field least is the minimum over all senders, by inlet.index. A sender that has ended stays in it, at the end of time.
+	// `least` tracks the minimum watermark of all senders, which it identifies by inlet.index. A sender that has ended remains in
+	// it, with its watermark at the end of time.
 	least *watermark.Least
-	// The field told is the newest watermark sent to the client. The field marks counts the watermarks sent, and the field passed
+	// The field `told` is the newest watermark sent to the client. The field `marks` counts the watermarks sent, and the field `passed`
 	// counts those that the client has passed on.
 	told          watermark.Mark
 	marks, passed uint64
-	// The field done is the newest watermark that the client has passed on and before which all records are processed.
+	// The field `done` is the newest watermark that the client has passed on and before which all records are processed.
 	done watermark.Mark
-	// endsLoading is the number of the watermark that has told the client that its tables are read, or 0.
+	// endsLoading is the number of the watermark that told the client that its tables are fully loaded, or 0.
 	endsLoading uint64
 }
 
@@ -56,7 +57,7 @@ func roleOf(e coordinator.EdgeView) watermark.Role {
 	}
 }
 
-// come records a sender's watermark.
+// `come` records a sender's watermark.
 func (t *queueTime) come(in *inlet, m watermark.Mark) {
 	if t == nil {
 		return
@@ -67,14 +68,14 @@ func (t *queueTime) come(in *inlet, m watermark.Mark) {
 	t.least.Set(in.index, m)
 }
 
-// due reports whether a watermark should be sent to the client. Only one is outstanding at a time, unless another input follows,
+// `due` reports whether a watermark should be sent to the client. Only one is outstanding at a time, unless another input follows,
 // which must come after the watermark.
 func (t *queueTime) due(follows bool) bool {
 	return t != nil && t.least.Mark() != t.told && (follows || t.marks == t.passed)
 }
 
-// tell returns the next watermark for the client. Barriers after it take effect once the client has passed it on. The caller holds
-// mu.
+// `tell` returns the next watermark for the client. Later barriers take effect once the client has forwarded that watermark. The
+// caller holds mu.
 func (q *queue) tell() watermark.Mark {
 	t := q.time
 	wasLoading := t.told.Loading
@@ -101,7 +102,7 @@ func (q *queue) timePassed() {
 	q.port.wake()
 }
 
-// watermark sends a watermark that the client has passed on to all targets, in order with the output.
+// `watermark` sends a watermark that the client has forwarded. It goes to all targets, in order with the output.
 func (s *sender) watermark(m watermark.Mark) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

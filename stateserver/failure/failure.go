@@ -22,8 +22,7 @@ import (
 // ErrorDomain is the domain of every ErrorInfo.
 const ErrorDomain = "holdfast"
 
-// codesByReason is the one table from reasons to gRPC codes. Every reason is
-// in it.
+// codesByReason is the only mapping from reasons to gRPC codes. It contains every reason.
 var codesByReason = map[holdfastv1.ErrorReason]codes.Code{
 	holdfastv1.ErrorReason_ERROR_REASON_NO_LEADER:             codes.Unavailable,
 	holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT:      codes.Unavailable,
@@ -57,7 +56,7 @@ var codesByReason = map[holdfastv1.ErrorReason]codes.Code{
 	holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST:         codes.Unavailable,
 	holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED:     codes.Aborted,
 	holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND:  codes.NotFound,
-	// What clients expect of any gRPC server.
+	// These are the codes that clients expect from any gRPC server.
 	holdfastv1.ErrorReason_ERROR_REASON_METHOD_NOT_FOUND:    codes.Unimplemented,
 	holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED:      codes.FailedPrecondition,
 	holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE:  codes.FailedPrecondition,
@@ -117,13 +116,13 @@ func Status(e *holdfastv1.Error) error {
 // maxStatusText limits each text of a status, which travels in a header. A text that quotes a client's input could have any length.
 const maxStatusText = 2 << 10
 
-// MaxShownBytes is the most bytes of a client's input that an error message quotes.
+// MaxShownBytes is the maximum number of bytes of a client's input that an error message quotes.
 const MaxShownBytes = 256
 
-// overloadedDelay is when a client may ask the same node again.
+// overloadedDelay is how long a client should wait before it retries on the same node.
 const overloadedDelay = time.Second
 
-// Cut shortens a text without splitting a character.
+// Cut shortens s to about n bytes without splitting a character.
 func Cut(s string, n int) string {
 	if len(s) <= n {
 		return s
@@ -131,7 +130,7 @@ func Cut(s string, n int) string {
 	return strings.ToValidUTF8(s[:n], "") + "…"
 }
 
-// storeErrors is the table from the store's sentinels to reasons.
+// storeErrors maps the store's sentinel errors to reasons.
 var storeErrors = []struct {
 	err    error
 	reason holdfastv1.ErrorReason
@@ -197,7 +196,7 @@ func Overloaded(message string) *holdfastv1.Error {
 	return e
 }
 
-// Clip shortens an error that a client sent, since the log keeps it.
+// Clip shortens an error that a client sent, because the error is stored in the log.
 func Clip(e *holdfastv1.Error) *holdfastv1.Error {
 	const maxText, maxValue, maxName, maxPairs = 8 << 10, 16 << 10, 64, 32
 	if e == nil {
@@ -215,7 +214,7 @@ func Clip(e *holdfastv1.Error) *holdfastv1.Error {
 	return out
 }
 
-// InvalidRequest returns the error of Invalid as a gRPC status.
+// InvalidRequest is like Invalid, but returns a gRPC status.
 func InvalidRequest(field, message string) error { return Status(Invalid(field, message)) }
 
 // Invalid returns the error for an invalid field of a request.

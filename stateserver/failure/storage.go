@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// storageReasons is the table from errors of the checkpoint storage to the reasons
-// that people see.
+// storageReasons maps errors from the checkpoint storage to the reasons that users see.
 var storageReasons = []struct {
 	err    error
 	reason holdfastv1.ErrorReason
@@ -25,7 +24,7 @@ var storageReasons = []struct {
 	{backend.ErrDamaged, holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED},
 }
 
-// FromStorage renders an error of a directory as an error record.
+// FromStorage converts an error from a storage directory into an error record.
 func FromStorage(what string, err error) *holdfastv1.Error {
 	e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE, what+": "+err.Error())
 	e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED

@@ -12,16 +12,16 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// copyWait bounds the copying from one voter in one step. The next step continues it.
+// copyWait limits the time spent copying from one voter in one step. The next step continues the copy.
 const copyWait = 2 * time.Second
 
-// Leader knows the flow of jobs while this node leads.
+// Leader provides the throughput of jobs while this node is the leader.
 type Leader interface {
 	Leads() bool
 	DescribeFlow(*coordinator.View, *holdfastv1.JobDescription)
 }
 
-// Record adds a frame at each step while this node leads, until ctx ends.
+// Record adds a frame once per Step while this node is the leader. It returns when ctx ends.
 func (s *Store) Record(ctx context.Context, node *link.Node, leader Leader) {
 	eachStep(ctx, func() {
 		now := node.Now()
@@ -42,7 +42,7 @@ func (s *Store) Record(ctx context.Context, node *link.Node, leader Leader) {
 	})
 }
 
-// Follow copies the frames of the other voters at each step, until ctx ends.
+// Follow copies the frames of the other voters once per Step. It returns when ctx ends.
 func (s *Store) Follow(ctx context.Context, node *link.Node) {
 	copied := map[string]int64{}
 	eachStep(ctx, func() {
@@ -57,14 +57,14 @@ func (s *Store) Follow(ctx context.Context, node *link.Node) {
 	})
 }
 
-// copyFrom adds the frames that a voter has after a time, and returns the time of the last one.
+// copyFrom copies a voter's frames that are newer than afterMs, and returns the time of the last one.
 func (s *Store) copyFrom(ctx context.Context, peer internalv1.PeerServiceClient, afterMs int64, now time.Time) int64 {
 	ctx, cancel := context.WithTimeout(ctx, copyWait)
 	defer cancel()
 	for more := true; more; {
 		answer, err := peer.CopyHistory(ctx, &internalv1.CopyHistoryRequest{AfterMs: afterMs})
 		if err != nil {
-			break // the voter is down, or of an earlier release
+			break // the voter is down, or runs an earlier release
 		}
 		for _, f := range answer.Frames {
 			s.add(f, now)

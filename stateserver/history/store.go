@@ -20,7 +20,7 @@ const (
 	retention = time.Hour
 	// maxSamples is the number of samples that 1,000 jobs produce in an hour.
 	maxSamples = 1000 * int(retention/Step)
-	// copySamples is the number of samples at which an answer to another voter ends.
+	// copySamples is the number of samples after which a response to another voter is cut off.
 	copySamples = 5000
 )
 
@@ -44,12 +44,12 @@ func (f frame) find(job string) *holdfastv1.JobSample {
 	return f.jobs[i].unpack(f.timeMs)
 }
 
-// search returns the index of the first frame at or after a time, and reports whether that frame has exactly the time.
+// `search` returns the index of the first frame at or after timeMs, and reports whether that frame's time is exactly timeMs.
 func (s *Store) search(timeMs int64) (int, bool) {
 	return slices.BinarySearchFunc(s.frames, timeMs, func(f frame, t int64) int { return cmp.Compare(f.timeMs, t) })
 }
 
-// add stores a frame unless the store has it, and drops the oldest frames beyond the bounds.
+// `add` stores a frame unless the store already contains it. It then drops the oldest frames that exceed the limits.
 func (s *Store) add(from *internalv1.HistoryFrame, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,7 +66,7 @@ func (s *Store) add(from *internalv1.HistoryFrame, now time.Time) {
 	}
 }
 
-// Samples returns the samples of the job with a name, oldest first.
+// Samples returns the samples of the named job, oldest first.
 func (s *Store) Samples(job string) (all []*holdfastv1.JobSample) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

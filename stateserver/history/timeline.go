@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxEvents bounds each kind of event in a timeline, so that failures do not push releases out.
+// maxEvents limits the number of events of each kind in a timeline, so that failure events do not crowd out release events.
 const maxEvents = 32
 
 type timeline []*holdfastv1.JobEvent
@@ -24,7 +24,7 @@ func (t *timeline) add(timeMs int64, kind holdfastv1.JobEventKind, format string
 	return e
 }
 
-// Timeline returns what has happened to a job, oldest first. The parameter records holds all jobs of that name, in the order of
+// Timeline returns what has happened to a job, oldest first. The parameter `records` holds all jobs of that name, in the order of
 // their creation.
 func Timeline(records []*internalv1.Job, samples []*holdfastv1.JobSample) []*holdfastv1.JobEvent {
 	var t timeline
@@ -45,7 +45,7 @@ func Timeline(records []*internalv1.Job, samples []*holdfastv1.JobSample) []*hol
 	return t.newest()
 }
 
-// addBeginning adds how a job began. The parameter before is the job that it replaced, or nil.
+// addBeginning adds the event for the start of job j. `before` is the job that j replaced, or nil.
 func (t *timeline) addBeginning(j, before *internalv1.Job) {
 	const release = holdfastv1.JobEventKind_JOB_EVENT_KIND_RELEASE
 	version, beganMs := fmt.Sprintf("Generation %d", coordinator.GenerationOf(j)), cmp.Or(j.BeganMs, j.CreatedMs)
@@ -81,7 +81,7 @@ func failureText(x *holdfastv1.ExceptionRecord) string {
 	return who + " failed"
 }
 
-// addChanges adds what two consecutive samples show.
+// addChanges adds events for the differences between two consecutive samples.
 func (t *timeline) addChanges(before, s *holdfastv1.JobSample) {
 	const suspended = holdfastv1.JobStatus_JOB_STATUS_SUSPENDED
 	if s.Restarts > before.Restarts {
@@ -94,7 +94,7 @@ func (t *timeline) addChanges(before, s *holdfastv1.JobSample) {
 	}
 }
 
-// newest returns copies of the newest events of each kind, in order and without stacks.
+// `newest` returns copies of the newest events of each kind, in order and without stack traces.
 func (t timeline) newest() (out []*holdfastv1.JobEvent) {
 	slices.SortStableFunc(t, func(a, b *holdfastv1.JobEvent) int { return cmp.Compare(a.TimeMs, b.TimeMs) })
 	seen := map[holdfastv1.JobEventKind]int{}

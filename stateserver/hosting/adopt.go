@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// adopt lets a state open the files of the job that its own job continues (rule F8). It returns the wanted states that must be copied instead.
+// `adopt` lets st start from the files of the job that its own job continues from (rule F8). It returns the wanted states that must
+// be copied instead.
 func (m *States) adopt(ctx context.Context, sub *subject, st backend.State, r *snapshots.Reader, wanted []snapshots.Wanted) ([]snapshots.Wanted, error) {
 	adopter, ok := st.(backend.Adopter)
 	if !ok || sub.origin == nil || sub.origin.DirectoryID != sub.view.DirectoryID {
@@ -49,8 +50,8 @@ func (m *States) adopt(ctx context.Context, sub *subject, st backend.State, r *s
 	return wanted, adopter.Adopt(ctx, files, donors)
 }
 
-// unchanged returns the number of a wanted state in an old vertex, if that vertex stored it exactly as the new subtask does. Even the length of a
-// TTL counts, because operations that wait to be merged depend on it.
+// `unchanged` returns the number of a wanted state in an old vertex, if that vertex stored it exactly as the new subtask does. Even
+// the TTL's duration must match, because operations that wait to be merged depend on it.
 func unchanged(v coordinator.SnapshotVertex, r *snapshots.Reader, w snapshots.Wanted, space *keyedstate.SpaceConfig) (number uint32, ok bool) {
 	i := slices.IndexFunc(v.StateIDs, func(id *holdfastv1.StateId) bool {
 		return id.OperatorUid == w.OperatorUID && id.StateName == w.StateName

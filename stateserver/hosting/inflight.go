@@ -17,8 +17,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// InFlight reads the in-flight records of the snapshot that an attempt restores. From the job's own checkpoint it reads those of the same
-// subtask, and from any other snapshot those of all subtasks. Temporary errors are retried until ctx ends.
+// InFlight reads the in-flight records of the snapshot that an attempt restores. From the job's own checkpoint it reads only the
+// same subtask's records. From any other snapshot it reads the records of all subtasks. Temporary errors are retried until ctx
+// ends.
 func (m *States) InFlight(ctx context.Context, log *slog.Logger, subtask, token uint64) ([]*holdfastv1.InFlight, error) {
 	sub, err := m.subjectOf(subtask, token)
 	if err != nil {
@@ -110,7 +111,7 @@ func comesOn(inputs []coordinator.EdgeView, r *holdfastv1.InFlightRecords) bool 
 	return false
 }
 
-// readInFlight reads a part of a checkpoint of a job.
+// readInFlight reads the in-flight records from one part of a job's checkpoint.
 func (m *States) readInFlight(ctx context.Context, directoryID string, c *holdfastv1.CheckpointConfig, h *holdfastv1.StateHandle) (*holdfastv1.InFlight, error) {
 	if h.File == "" {
 		return snapshots.ReadInFlight(io.NopCloser(bytes.NewReader(h.Inline)))

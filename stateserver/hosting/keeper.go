@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// KeepCopies makes a store follow the log until ctx ends (rules F1 and F5). It deletes the copies that no checkpoint names and, if
-// the flag standby is set, downloads the files of which this node is the keeper. It starts when caughtUp is closed, because an old
-// log would not name the newest files.
+// KeepCopies keeps the file store in step with the log until ctx ends (rules F1 and F5). It deletes the copies that no checkpoint
+// refers to. If `standby` is set, it also downloads the files for which this node is the keeper. It starts when caughtUp is closed,
+// because an outdated log would not list the newest files.
 func (m *States) KeepCopies(ctx context.Context, store *filestore.Store, caughtUp <-chan struct{}, standby bool) {
 	select {
 	case <-caughtUp:
@@ -37,11 +37,11 @@ type keeper struct {
 	m       *States
 	store   *filestore.Store
 	standby bool
-	// The field kept holds the references by file name. File names are unique in a cluster.
+	// The field `kept` holds the references by file name. File names are unique in a cluster.
 	kept map[string]*filestore.File
 }
 
-// follow brings the standby copies up to date, and returns the hashes of all files that checkpoints name.
+// `follow` brings the standby copies up to date, and returns the hashes of all files that checkpoints refer to.
 func (k *keeper) follow(ctx context.Context) map[filestore.Hash]bool {
 	var all []coordinator.NamedFiles
 	k.m.node.Read(func(view *coordinator.View, _ *keyed.Store) { all = view.NamedFiles() })
@@ -65,7 +65,7 @@ func (k *keeper) follow(ctx context.Context) map[filestore.Hash]bool {
 	return named
 }
 
-// keep adds the shared files of a subtask to the map kept, and starts the downloads of new ones.
+// `keep` adds the shared files of a subtask to the map `kept`, and starts the downloads of new ones.
 func (k *keeper) keep(ctx context.Context, of coordinator.NamedFiles, kept map[string]*filestore.File) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()

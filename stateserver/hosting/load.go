@@ -17,7 +17,7 @@ import (
 // loadBytes is the approximate size of the keys and values in one LoadState.
 const loadBytes = raftstore.MaxPayload / 2
 
-// refused is a final refusal from the log.
+// `refused` is an error that wraps a final refusal from the log.
 type refused struct{ e *holdfastv1.Error }
 
 // Error implements error.

@@ -9,16 +9,17 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Within makes the states stay within a memory budget. Each backend that has a cache takes cacheBytes of that budget. Call it
-// before any state is opened.
+// Within limits the states to the memory budget b. Each backend that has a cache takes cacheBytes of that budget. Call it before
+// any state is opened.
 func (m *States) Within(b *budget.Budget, cacheBytes int64) {
 	m.memory = b
 	if b != nil {
-		m.cacheBytes = min(cacheBytes, b.Limit()/2) // a larger cache was the administrator's choice, and must leave room for jobs
+		m.cacheBytes = min(cacheBytes, b.Limit()/2) // the administrator may have chosen a larger cache, but jobs still need room
 	}
 }
 
-// account charges the memory of a new state to its job. The account is nil for a state that lives in the cache of its backend.
+// `account` charges the memory of a new state to its job, and returns the account. It returns nil for a state that lives in its
+// backend's cache.
 func (m *States) account(sub *subject, st backend.State) *budget.Account {
 	inMemory, ok := st.(backend.InMemory)
 	if !ok {
@@ -40,7 +41,7 @@ func (m *States) account(sub *subject, st backend.State) *budget.Account {
 // chargeCache charges the cache of a backend to the node when the backend is first used.
 func (m *States) chargeCache(name string) {
 	if _, charged := m.caches.LoadOrStore(name, true); !charged {
-		m.memory.Open("", budget.BackendCache).Set(m.cacheBytes) // it stays until the node stops
+		m.memory.Open("", budget.BackendCache).Set(m.cacheBytes) // the charge remains until the node stops
 	}
 }
 

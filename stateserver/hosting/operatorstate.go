@@ -55,7 +55,7 @@ func (m *States) tryOperatorState(ctx context.Context, sub *subject) ([]*holdfas
 
 // operatorStatesBefore returns a function that reads an operator's states in the old subtasks, by index. If the parallelism is
 // unchanged and there is no union state, it reads only the subtask's own part, because the cost would be quadratic if every attempt
-// read all parts. The caller calls the returned function done when it has finished.
+// read all parts. The caller must call the returned `done` function when it has finished.
 func (m *States) operatorStatesBefore(ctx context.Context, sub *subject) (old func(declared []coordinator.DeclaredOperatorState) ([]*holdfastv1.OperatorStates, error), done func(), err error) {
 	if sub.restore.From == nil {
 		all, err := m.ownOperatorStates(ctx, sub)
@@ -126,7 +126,7 @@ func (m *States) openRestore(ctx context.Context, sub *subject) (*snapshots.Read
 	return r, nil
 }
 
-// readOperatorState reads a part of a checkpoint of a job, nil for none.
+// readOperatorState reads the operator state from one part of a job's checkpoint. It returns nil if there is no such part.
 func (m *States) readOperatorState(ctx context.Context, directoryID string, c *holdfastv1.CheckpointConfig, h *holdfastv1.StateHandle) (*holdfastv1.OperatorStates, error) {
 	if h == nil {
 		return nil, nil
@@ -167,7 +167,7 @@ type OperatorStatePart struct {
 // Size returns the size of the packed state.
 func (p OperatorStatePart) Size() uint64 { return uint64(len(p.Packed)) }
 
-// write writes the part, nil for none.
+// `write` writes the part and returns its handle, or nil if there is nothing to write.
 func (p OperatorStatePart) write(ctx context.Context, files backend.Files) (*holdfastv1.StateHandle, error) {
 	if p.Packed == nil {
 		return nil, nil

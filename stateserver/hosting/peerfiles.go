@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 )
 
-// files is like jobfiles.Directories.Files, and adds the nodes that may have copies of the subtask's files.
+// `files` is like jobfiles.Directories.Files, and adds the nodes that may have copies of the subtask's files.
 func (m *States) files(ctx context.Context, directoryID string, subtask uint64, c *holdfastv1.CheckpointConfig, token, checkpoint uint64) (*jobfiles.Files, error) {
 	files, err := m.directories.Files(ctx, directoryID, subtask, c, token, checkpoint)
 	if err != nil {
@@ -63,7 +63,7 @@ func (p peer) ReadAt(ctx context.Context, hash filestore.Hash, into []byte, offs
 	return err
 }
 
-// ReadFile answers another node from a store, which may be nil.
+// ReadFile serves another node's read request from the given store, which may be nil.
 func ReadFile(store *filestore.Store, r *internalv1.ReadFileRequest) (*internalv1.ReadFileResponse, error) {
 	hash, ok := filestore.HashOf(r.Sha256)
 	if !ok || r.Length > filestore.MaxPeerRead {

@@ -60,7 +60,7 @@ func (m *States) readLog(r *internalv1.ReadStateRequest) (out *internalv1.ReadSt
 		switch {
 		case !view.Readable(r.SubtaskId, r.CheckpointId):
 			err = notReadable(r)
-		case unknown != nil: // its splits are not known yet
+		case unknown != nil: // the subtask's splits are not known yet
 			out = noRows(r)
 		default:
 			out, err = readStore(st, byentry.New(st, space), space, r, now)
@@ -83,7 +83,7 @@ func (m *States) readWorking(ctx context.Context, r *internalv1.ReadStateRequest
 	return out, err
 }
 
-// readCheckpoint seeks in the files of a checkpoint if the backend can, and otherwise walks through them.
+// readCheckpoint seeks in the files of a checkpoint if the backend can, and otherwise scans them sequentially.
 func (m *States) readCheckpoint(ctx context.Context, v coordinator.SubtaskView, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	if m.backends == nil {
 		return nil, fmt.Errorf("this node has no state backend %q", v.Backend)
@@ -117,7 +117,7 @@ func (m *States) storedFor(ctx context.Context, jobID string, r *internalv1.Read
 	return s, err
 }
 
-// expiryTime returns the time by which a read hides expired values. At time 0 nothing has expired.
+// expiryTime returns the time against which a read checks values for expiry. At time 0 nothing has expired.
 func (m *States) expiryTime(r *internalv1.ReadStateRequest) int64 {
 	if r.WithExpired {
 		return 0
@@ -136,7 +136,7 @@ func notReadable(r *internalv1.ReadStateRequest) error {
 func refusedRead(err error) bool { return keyedstate.Refusal(err) || errors.Is(err, ErrAnswerTooLarge) }
 
 func readStatus(r *internalv1.ReadStateRequest, err error) error {
-	if _, ok := err.(interface{ GRPCStatus() *status.Status }); ok { //nolint:errorlint // a wrapped status is that of a failed download
+	if _, ok := err.(interface{ GRPCStatus() *status.Status }); ok { //nolint:errorlint // a wrapped status comes from a failed download
 		return err
 	}
 	reason := holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE

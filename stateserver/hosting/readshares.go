@@ -13,23 +13,24 @@ import (
 )
 
 const (
-	// processorShare is the part of the node's processors that queries may use.
+	// processorShare is the fraction of the node's CPU time that queries may use.
 	processorShare = 0.25
-	// pauseShare is the part of the time for which queries may hold up subtasks or the log.
+	// pauseShare is the fraction of time for which queries may block subtasks or the log.
 	pauseShare = 0.1
 	// shareBurst is how long an unused share can be saved up.
 	shareBurst = time.Second
-	// callCost is charged to each read for the calls that carry it.
+	// callCost is the fixed RPC overhead that is charged to each read.
 	callCost = 100 * time.Microsecond
-	// maxWalks is how many snapshots queries walk through at a time.
+	// maxWalks is the maximum number of snapshots that queries scan concurrently.
 	maxWalks = 2
 )
 
-// share paces work to a rate, in seconds of work for each second. Work is charged afterwards, because its cost is unknown before.
+// `share` limits work to a rate, measured in seconds of work per second. Work is charged afterwards, because its cost is not known
+// in advance.
 type share struct {
 	rate float64
 	mu   sync.Mutex
-	paid time.Time // when all work so far is paid for
+	paid time.Time // the time at which all work so far will have been paid for
 }
 
 func (s *share) charge(now time.Time, work time.Duration) {
@@ -48,7 +49,7 @@ func (s *share) delay(now time.Time) time.Duration {
 	return max(s.paid.Sub(now), 0)
 }
 
-// queryShares bound what queries take from the jobs of a node (rule F17). Other reads pass freely.
+// queryShares limits the resources that queries take away from a node's jobs (rule F17). Other reads are not limited.
 type queryShares struct {
 	processors, pauses share
 	walks              *semaphore.Weighted
@@ -58,7 +59,7 @@ func newShares() *queryShares {
 	return &queryShares{processors: share{rate: processorShare * float64(runtime.GOMAXPROCS(0))}, pauses: share{rate: pauseShare}, walks: semaphore.NewWeighted(maxWalks)}
 }
 
-// wait returns when a read may begin. The flag pauses says whether the read will hold up a subtask or the log.
+// `wait` blocks until a read may begin. The flag `pauses` says whether the read will hold up a subtask or the log.
 func (s *queryShares) wait(ctx context.Context, r *internalv1.ReadStateRequest, pauses bool) error {
 	delay := s.processors.delay(time.Now())
 	if pauses {

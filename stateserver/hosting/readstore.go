@@ -16,7 +16,7 @@ const AnswerBytes = 2 << 20
 var ErrAnswerTooLarge = fmt.Errorf("the answer would take more than %d bytes; ask for fewer keys, and read a larger list or map "+
 	"by entry, by page or with `holdfast state scan`", AnswerBytes)
 
-// noRows returns the answer of an empty state.
+// noRows returns the response for an empty state.
 func noRows(r *internalv1.ReadStateRequest) *internalv1.ReadStateResponse {
 	out := &internalv1.ReadStateResponse{Done: true}
 	for range r.Keys {
@@ -61,7 +61,7 @@ func pageRows(page keyedstate.Page, next keyedstate.Cursor, done bool) *internal
 	return out
 }
 
-// lookup fills the answer to a request for keys.
+// `lookup` builds the response to a request for specific keys.
 type lookup struct {
 	entries *byentry.State
 	r       *internalv1.ReadStateRequest

@@ -17,22 +17,23 @@ import (
 )
 
 const (
-	// maxViews is how many checkpoints of subtasks a node keeps open, unless more are being read.
+	// maxViews is the number of subtask checkpoints that a node keeps open. More stay open only while they are being read.
 	maxViews = 32
 	// viewIdle is how long an unused view stays open.
 	viewIdle = time.Minute
-	// A read of a view that takes longer than viewCost plus rowCost for each row has waited for files instead of using a processor.
+	// A read of a view that takes longer than viewCost plus rowCost for each row is assumed to have waited for files instead of
+	// using the CPU.
 	viewCost, rowCost = 10 * time.Millisecond, 50 * time.Microsecond
 )
 
-// view is one subtask in a completed checkpoint, open for reads (rule F15).
+// `view` is one subtask's state in a completed checkpoint, opened for reading (rule F15).
 type view struct {
 	subtask, checkpoint uint64
-	// views.mu guards the fields users and used.
+	// views.mu guards `users` and `used`.
 	users int
 	used  time.Time
 
-	// The lock turn guards the other fields. The field state is nil while the view is closed.
+	// `turn` guards the other fields. While the view is closed, `state` is nil.
 	turn  *semaphore.Weighted
 	state backend.State
 	space keyedstate.SpaceConfig
@@ -72,7 +73,7 @@ func (vs *views) release(v *view) {
 	vs.trim(func(*view) bool { return true })
 }
 
-// trim closes the unused views that the function keep rejects, and those beyond maxViews.
+// trim closes the unused views that the function `keep` rejects, and those beyond maxViews.
 func (vs *views) trim(keep func(*view) bool) {
 	var dropped []*view
 	vs.mu.Lock()
@@ -87,7 +88,7 @@ func (vs *views) trim(keep func(*view) bool) {
 	}
 }
 
-// closeAll waits for the reads under way, which the end of the node's context has interrupted.
+// closeAll closes all views. It waits for reads in progress, which the end of the node's context has already interrupted.
 func (vs *views) closeAll() {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// maxWalkedBytes is the size of the largest subtask whose checkpoint a query walks through.
+// maxWalkedBytes is the size of the largest subtask checkpoint that a query scans sequentially.
 const maxWalkedBytes = 64 << 20
 
 func (m *States) walkCheckpoint(ctx context.Context, v coordinator.SubtaskView, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// The first and the longest pause between two tries of a restore whose storage does
-// not answer. There is no last try: the job waits for its storage.
+// The first and the longest pause between two attempts at a restore whose storage does not answer. The retries never stop: the job
+// waits for its storage.
 const (
 	restoreRetryFirst = 200 * time.Millisecond
 	restoreRetryMax   = 10 * time.Second
@@ -33,7 +33,7 @@ type errRestore struct{ e *holdfastv1.Error }
 
 func (e errRestore) Error() string { return e.e.Message }
 
-// restored opens the state of an attempt, and fills it from the restore point. It retries transient failures until ctx ends, and
+// `restored` opens the state of an attempt, and fills it from the restore point. It retries transient failures until ctx ends, and
 // returns an errRestore for others.
 func (m *States) restored(ctx context.Context, sub *subject) (backend.State, error) {
 	log := m.log.With("job", sub.view.JobID, "subtask", sub.view.ID, "checkpoint", sub.restore.CheckpointID)
@@ -41,7 +41,7 @@ func (m *States) restored(ctx context.Context, sub *subject) (backend.State, err
 	return retryRestore(ctx, log, sub, began, func() (backend.State, error) { return m.tryRestore(ctx, sub) })
 }
 
-// retryRestore retries until it succeeds, ctx ends, or the error is permanent.
+// retryRestore calls `try` until it succeeds, ctx ends, or the error is permanent.
 func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, began time.Time, try func() (T, error)) (out T, err error) {
 	pauses := backoff.New(restoreRetryFirst, restoreRetryMax)
 	var refusing time.Time // when the storage began to refuse this node, or zero
@@ -70,7 +70,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 				fmt.Sprintf("the state of checkpoint %d cannot be restored: %s", sub.restore.CheckpointID, err), "checkpoint", fmt.Sprint(sub.restore.CheckpointID))}
 		}
 		if refusing.IsZero() && !jobfiles.Transient(err) {
-			return out, err // the failure is this host's, and another attempt may get another host
+			return out, err // the failure is specific to this host, and another attempt may run on another host
 		}
 		if sub.seenBy != nil && !refusing.IsZero() && time.Since(refusing) > elsewhereAfter {
 			if address := sub.seenBy(ctx, sub); address != "" {
@@ -85,7 +85,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 	}
 }
 
-// tryRestore makes one try to restore, into a new state.
+// tryRestore tries once to restore into a new state.
 func (m *States) tryRestore(ctx context.Context, sub *subject) (backend.State, error) {
 	b, err := m.backends.Get(sub.view.Backend)
 	if err != nil {
@@ -119,7 +119,7 @@ func (m *States) fill(ctx context.Context, sub *subject, st backend.State) error
 	return st.Restore(ctx, files, sub.restore.Handles)
 }
 
-// lost reports whether an error says that the snapshot differs from what was written, so that no host could ever restore it.
+// `lost` reports whether an error says that the snapshot differs from what was written, so that no host could ever restore it.
 func lost(err error) bool {
 	for _, e := range []error{backend.ErrDamaged, filestore.ErrLost, storage.ErrCorrupt, metadata.ErrNewer, snapshots.ErrKeySpread} {
 		if errors.Is(err, e) {
@@ -143,7 +143,7 @@ func (m *States) fillFromSnapshot(ctx context.Context, sub *subject, st backend.
 	return m.readSnapshot(ctx, sub, st, func(es backend.Entries) error { return st.Load(ctx, es) })
 }
 
-// readSnapshot yields the entries of a subtask in a job's snapshot, apart from the states that st adopts. st may be nil.
+// readSnapshot passes a subtask's entries from the job's snapshot to `take`. It skips the states that st adopts. st may be nil.
 func (m *States) readSnapshot(ctx context.Context, sub *subject, st backend.State, take func(backend.Entries) error) error {
 	r, err := m.openRestore(ctx, sub)
 	if err != nil {
@@ -154,7 +154,7 @@ func (m *States) readSnapshot(ctx context.Context, sub *subject, st backend.Stat
 	var wanted []snapshots.Wanted
 	for _, id := range sub.states {
 		if slices.ContainsFunc(sub.spec.GetOperators(), func(o *holdfastv1.Operator) bool { return o.Uid == id.OperatorUid && r.CheckDefinition(o) != nil }) {
-			continue // the job has dropped the windows of another definition
+			continue // the windows have a different definition, so the job has dropped them
 		}
 		wanted = append(wanted, snapshots.Wanted{OperatorUID: id.OperatorUid, StateName: id.StateName, Number: id.Id, As: declared(sub.spec, id), NowMs: m.node.Now().UnixMilli()})
 	}
@@ -174,7 +174,7 @@ func (m *States) readSnapshot(ctx context.Context, sub *subject, st backend.Stat
 	return take(metered{es, storage.MeterOf(ctx)})
 }
 
-// metered counts the entries that are read.
+// `metered` counts the entries that are read.
 type metered struct {
 	backend.Entries
 	meter *storage.Meter
@@ -189,7 +189,7 @@ func (m metered) Next() bool {
 	return more
 }
 
-// declared returns a job's descriptor of a state, or nil.
+// `declared` returns a job's descriptor of a state, or nil.
 func declared(spec *holdfastv1.JobSpec, id *holdfastv1.StateId) *holdfastv1.StateDescriptor {
 	for _, o := range spec.GetOperators() {
 		for _, d := range o.GetStates() {

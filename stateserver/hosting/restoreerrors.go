@@ -39,7 +39,7 @@ func (e Elsewhere) Error() string {
 func (e Elsewhere) Unwrap() error { return e.Err }
 
 // seenBy returns the address of a voter that can see the files which an attempt starts from, or "". A job whose restarts are
-// limited does not move, because moving costs a restart.
+// limited is not moved, because moving uses up a restart.
 func (m *States) seenBy(ctx context.Context, sub *subject) (address string) {
 	if !restartsForEver(sub.spec) {
 		return ""
@@ -75,7 +75,7 @@ func restartsForEver(spec *holdfastv1.JobSpec) bool {
 	return e != nil && e.AttemptsBeforeResetBackoff == 0
 }
 
-// firstFile returns a file of the snapshot, in the directory that has it.
+// firstFile returns the name of one of the snapshot's files, and the URL of the directory that contains it.
 func firstFile(sub *subject) (url, name string) {
 	job, directory, parts := sub.view.DirectoryID, sub.spec.Checkpoint.GetDirectory(), append(slices.Concat(sub.restore.Handles, sub.restore.OperatorState), sub.restore.InFlight)
 	switch {

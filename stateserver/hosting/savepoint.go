@@ -74,7 +74,7 @@ func (x checkpointSource) askToWrite(ctx context.Context, node string, r *intern
 	return answer.GetSnapshots(), err
 }
 
-// WriteKeyedState writes a subtask's part of a savepoint for the leader.
+// WriteKeyedState writes a subtask's part of a savepoint at the leader's request.
 func (m *States) WriteKeyedState(r *internalv1.WriteKeyedStateRequest, stream internalv1.PeerService_WriteKeyedStateServer) error {
 	if err := m.node.WaitApplied(stream.Context(), r.AppliedIndex); err != nil {
 		return err

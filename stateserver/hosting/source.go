@@ -84,7 +84,7 @@ type storedState struct {
 	backend backend.Backend
 	spec    backend.Spec
 	files   backend.Files
-	// handles is empty if the subtask had no state.
+	// `handles` is empty if the subtask had no state.
 	handles []*holdfastv1.StateHandle
 }
 
@@ -101,7 +101,7 @@ func (m *States) stored(ctx context.Context, snap *coordinator.Snapshot, subtask
 	return s, err
 }
 
-// handlesIn returns copies of the backend's handles of a subtask in a checkpoint.
+// handlesIn returns copies of the handles that the backend wrote for a subtask in a checkpoint.
 func handlesIn(snap *coordinator.Snapshot, subtask uint64) (handles []*holdfastv1.StateHandle) {
 	for _, a := range snap.Checkpoint.Acks {
 		if a.SubtaskId == subtask {
@@ -125,7 +125,7 @@ func (m *States) SnapshotEntries(ctx context.Context, snap *coordinator.Snapshot
 	return s.backend.ReadSnapshot(ctx, s.spec, s.files, s.handles)
 }
 
-// spaceIn returns the keyed state of a subtask at a checkpoint.
+// spaceIn returns the configuration of a subtask's keyed state at a checkpoint.
 func spaceIn(snap *coordinator.Snapshot, subtask uint64) (keyedstate.SpaceConfig, bool) {
 	for _, v := range snap.Vertices {
 		for i, st := range v.Subtasks {

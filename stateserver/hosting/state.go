@@ -41,26 +41,26 @@ type State struct {
 	space       keyedstate.SpaceConfig
 	// Entries is the state as clients see it, with lists and maps that are stored by entry. Only tasks may use it.
 	Entries *byentry.State
-	// timers caches the next timers of each state that was queried, by state id. Only tasks may use it.
+	// `timers` caches the next timers of each state that was queried, by state id. Only tasks may use it.
 	timers map[uint32]*timers.Index
 
-	// owner is the token of the attempt whose tasks run, or 0 for none.
+	// `owner` is the token of the attempt whose tasks run, or 0 for none.
 	owner atomic.Uint64
 	tasks chan task
-	// The channel asks carries the requests of tools, one at a time. It is separate from the stream's queue, whose reader must
+	// The channel `asks` carries the requests of tools, one at a time. It is separate from the stream's queue, whose reader must
 	// never wait.
 	asks  chan func(st backend.State)
 	ctx   context.Context // ends with close
 	stop  context.CancelFunc
 	ended chan struct{} // the goroutine is done
 
-	// flushed counts keys and values of changes since the last ack.
+	// `flushed` counts the bytes of keys and values that have changed since the last ack.
 	flushed atomic.Uint64
 
 	uploads jobfiles.Uploads
 	// uploadsEarly is set once the state has been given its files for early uploads.
 	uploadsEarly bool
-	// memory is nil if the state uses no memory outside its backend's cache.
+	// `memory` is nil if the state uses no memory outside its backend's cache.
 	memory *budget.Account
 }
 
@@ -72,7 +72,7 @@ type task struct {
 
 func newState(m *States, sub *subject, st backend.State) *State {
 	ctx, stop := context.WithCancel(m.node.Context())
-	context.AfterFunc(ctx, sub.stopWaiting) // otherwise the method close would wait for a write that waits for disk space
+	context.AfterFunc(ctx, sub.stopWaiting) // otherwise the method `close` would wait for a write that waits for disk space
 	h := &State{
 		m: m, jobID: sub.view.JobID, directoryID: sub.view.DirectoryID, subtask: sub.view.ID, token: sub.view.Token, checkpoints: sub.view.CheckpointsEnabled,
 		config: sub.spec.Checkpoint, space: sub.space, names: map[uint32]string{}, timers: map[uint32]*timers.Index{}, tasks: make(chan task, queueSize), asks: make(chan func(backend.State)), ctx: ctx, stop: stop, ended: make(chan struct{}),
@@ -126,7 +126,7 @@ func (h *State) run(st backend.State) {
 	}
 }
 
-// maintainEvery is how often a state that has no work due is asked again.
+// maintainEvery is how often Maintain is called on a state that has no work due.
 const maintainEvery = time.Second
 
 // maintain lets the state do one step of its own work, and returns the time until the next step. Such work takes at most a fifth of
@@ -146,7 +146,7 @@ func (h *State) Submit(token uint64, do func(st backend.State)) {
 	}
 }
 
-// ask runs a function for a tool, between two frames.
+// `ask` runs `do` on behalf of a tool, between two frames.
 func (h *State) ask(ctx context.Context, do func(st backend.State)) error {
 	done := make(chan struct{})
 	run := func(st backend.State) {
@@ -170,7 +170,8 @@ func (h *State) ask(ctx context.Context, do func(st backend.State)) error {
 	}
 }
 
-// move makes another attempt the owner, once the old owner's current frame is done. Its later frames are not started (rule H4).
+// `move` makes another attempt the owner, once the old owner's current frame is done. The old owner's later frames are not started
+// (rule H4).
 func (h *State) move(ctx context.Context, token uint64) error {
 	h.owner.Store(0)
 	if err := h.ask(ctx, func(backend.State) { h.dropTasks() }); err != nil {
@@ -193,14 +194,15 @@ func (h *State) dropTasks() {
 	}
 }
 
-// close closes the state after the current task, and waits for that.
+// `close` closes the state after the current task, and waits until the state is closed.
 func (h *State) close() {
 	h.owner.Store(0)
 	h.stop()
 	<-h.ended
 }
 
-// Apply applies a flush. If divide is set, large lists and maps may be stored by entry. An error is sent to the client and ends the attempt.
+// Apply applies a flush. If `divide` is set, large lists and maps may be stored by entry. An error is sent to the client and ends
+// the attempt.
 func (h *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) *holdfastv1.Error {
 	if e := noMemory(h.memory.Err()); e != nil {
 		return e
@@ -252,7 +254,7 @@ func (h *State) sizeAt(st backend.State, sn backend.Snapshot) func() uint64 {
 	return func() uint64 { return size }
 }
 
-// bytes returns the size of all states.
+// `bytes` returns the total size of all states.
 func (h *State) bytes(st backend.State) (total uint64) {
 	for _, id := range h.stateIDs {
 		if n, _, err := st.Bytes(id); err == nil {

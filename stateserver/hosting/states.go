@@ -33,10 +33,10 @@ type Node interface {
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Begin(ctx context.Context, c *internalv1.Command) (wait func() (*internalv1.CommandResult, uint64, *holdfastv1.Error))
 	Now() time.Time
-	// Members are the nodes of the cluster, and Peer reaches one of them.
+	// Members returns the nodes of the cluster, and Peer returns a client for one of them.
 	Members() []raftstore.Member
 	Peer(id string) (internalv1.PeerServiceClient, error)
-	// RecordsConn is a second connection to a node, for bulk data.
+	// RecordsConn returns a second connection to a node, for bulk data.
 	RecordsConn(id string) (grpc.ClientConnInterface, error)
 	// Context ends when the node stops serving. The node then waits for the goroutines started with Go.
 	Context() context.Context
@@ -54,8 +54,8 @@ type States struct {
 	// incarnation identifies this process.
 	incarnation string
 
-	// memory is the budget of the node. The field caches names the backends whose caches, of cacheBytes each, are charged to that
-	// budget.
+	// `memory` is the node's memory budget. The field `caches` names the backends whose caches, of cacheBytes each, are charged to
+	// that budget.
 	memory     *budget.Budget
 	cacheBytes int64
 	caches     sync.Map
@@ -73,7 +73,7 @@ type slot struct {
 	h  *State // nil: none
 }
 
-// New creates the working states of a process. If backends is nil, the node has only the memory backend.
+// New creates the working states of a process. If `backends` is nil, the node has only the memory backend.
 func New(node Node, incarnation string, backends *backend.Set, directories *jobfiles.Directories, disk *diskspace.Guard, log *slog.Logger) *States {
 	return &States{
 		node: node, log: log, backends: backends, directories: directories, disk: disk, incarnation: incarnation, bySubtask: map[uint64]*slot{},
@@ -114,26 +114,27 @@ func (m *States) slot(subtask uint64) *slot {
 // ErrGone means that the attempt that made the request has ended.
 var ErrGone = errors.New("the attempt has ended")
 
-// subject is an attempt of a subtask that gets its working state here.
+// `subject` describes a subtask attempt whose working state is on this node.
 type subject struct {
 	view    coordinator.SubtaskView
 	spec    *holdfastv1.JobSpec
 	space   keyedstate.SpaceConfig
 	restore coordinator.RestorePoint
-	// origin is the checkpoint of another job of this cluster that the attempt begins from, nil for none.
+	// `origin` is the checkpoint that the attempt starts from, if that checkpoint belongs to another job in this cluster. Otherwise
+	// it is nil.
 	origin *coordinator.Snapshot
 	states []*holdfastv1.StateId
 	// The subtask's index, its parallelism, and the operator states of its chain.
 	index, parallelism uint32
 	operatorStates     []coordinator.DeclaredOperatorState
-	// The field room is the backend.Spec.Room of the subject's state. stopWaiting ends the context lifetime, so that the state's
+	// The field `room` is the backend.Spec.Room of the subject's state. stopWaiting ends the context `lifetime`, so that the state's
 	// calls fail instead of waiting.
 	lifetime    context.Context
 	room        func(n int) error
 	stopWaiting context.CancelFunc
 	// seenBy is States.seenBy. If it is nil, no other node is asked.
 	seenBy func(ctx context.Context, sub *subject) (address string)
-	// account has the memory of the state that was opened last.
+	// `account` tracks the memory of the most recently opened state.
 	account *budget.Account
 }
 
@@ -184,7 +185,7 @@ func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) 
 	return sl.h, m.tellLoaded(ctx, sub)
 }
 
-// isCurrent reports whether the log still has the attempt that is to get a state.
+// isCurrent reports whether the subject's attempt is still the current one in the log.
 func (m *States) isCurrent(sub *subject) (current bool) {
 	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		v, ok := view.Subtask(sub.view.ID)
@@ -227,7 +228,7 @@ func (m *States) drop(h *State) {
 	}
 }
 
-// sweepEvery is how often homes are compared with the state of this node.
+// sweepEvery is how often the states that are kept between attempts are checked against the log.
 const sweepEvery = time.Second
 
 // Sweep closes the states that this node keeps between attempts, if their job is gone or the log says that they are lost or on another node.
@@ -250,7 +251,7 @@ func (m *States) Sweep(ctx context.Context) {
 	}
 }
 
-// keeps reports whether the log still wants the state to be here.
+// `keeps` reports whether the log still wants the state to be here.
 func (m *States) keeps(h *State) (keep bool) {
 	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		v, ok := view.Subtask(h.subtask)
@@ -299,7 +300,7 @@ func (m *States) find(subtask uint64) *State {
 	return sl.h
 }
 
-// CloseAll ends every state and the backends. Nothing is opened after it.
+// CloseAll closes every state and the backends. Nothing can be opened afterwards.
 func (m *States) CloseAll() {
 	m.views.closeAll()
 	m.mu.Lock()
@@ -322,7 +323,7 @@ func (m *States) CloseAll() {
 	}
 }
 
-// subjectOf reads what an attempt needs from the state of this node.
+// subjectOf reads the information that an attempt needs from this node's replicated state.
 func (m *States) subjectOf(subtask, token uint64) (*subject, error) {
 	sub := &subject{seenBy: m.seenBy}
 	var err error

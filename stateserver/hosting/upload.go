@@ -29,7 +29,7 @@ type Ready struct {
 	OperatorState OperatorStatePart
 	// InFlight waits for the subtask's in-flight records at the cut. It is nil if there can be none.
 	InFlight func(ctx context.Context) (*holdfastv1.InFlight, error)
-	// divided is set if the state has lists or maps stored by entry at the cut.
+	// `divided` is set if the state has lists or maps stored by entry at the cut.
 	divided bool
 }
 
@@ -83,13 +83,13 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 	return nil
 }
 
-// sharesFiles reports whether the log takes short acks and early uploads.
+// sharesFiles reports whether the log accepts short acks and early uploads.
 func (m *States) sharesFiles() (yes bool) {
 	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { yes = view.Has(feature.SharedFiles) })
 	return yes
 }
 
-// uploadEarly lets a state with incremental checkpoints upload between them from now on (rule F10).
+// uploadEarly enables uploads between checkpoints for a state with incremental checkpoints (rule F10).
 func (h *State) uploadEarly(ctx context.Context, st backend.State, token uint64) {
 	uploader, ok := st.(backend.EarlyUploader)
 	if !ok || h.uploadsEarly || !h.config.GetIncremental() || h.config.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
@@ -101,7 +101,7 @@ func (h *State) uploadEarly(ctx context.Context, st backend.State, token uint64)
 	}
 }
 
-// pendingID returns the checkpoint that waits for the ack of a subtask, 0 for none.
+// pendingID returns the checkpoint that is waiting for the subtask's ack, or 0 if there is none.
 func pendingID(v coordinator.SubtaskView) uint64 {
 	if v.Pending == nil {
 		return 0
@@ -109,7 +109,7 @@ func pendingID(v coordinator.SubtaskView) uint64 {
 	return v.Pending.ID
 }
 
-// pending reports whether a checkpoint waits for the ack of the subtask.
+// `pending` reports whether the given checkpoint is waiting for the subtask's ack.
 func (h *State) pending(checkpoint uint64) (waits bool) {
 	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		v, ok := view.Subtask(h.subtask)
@@ -118,7 +118,7 @@ func (h *State) pending(checkpoint uint64) (waits bool) {
 	return waits
 }
 
-// counted reports whether a checkpoint has the ack of the subtask.
+// `counted` reports whether the given checkpoint has received the subtask's ack.
 func (h *State) counted(checkpoint uint64) (yes bool) {
 	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		switch view.Checkpoint(h.jobID, checkpoint).GetStatus() {
@@ -132,7 +132,7 @@ func (h *State) counted(checkpoint uint64) (yes bool) {
 	return yes
 }
 
-// files returns the storage to which a checkpoint of the job is written.
+// `files` returns the configuration of the storage to which the given checkpoint is written.
 func (h *State) files(checkpoint uint64) (config *holdfastv1.CheckpointConfig) {
 	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		config = coordinator.FilesOf(h.config, view.Checkpoint(h.jobID, checkpoint))
@@ -140,7 +140,7 @@ func (h *State) files(checkpoint uint64) (config *holdfastv1.CheckpointConfig) {
 	return config
 }
 
-// base returns the newest completed checkpoint of the subtask, nil for none.
+// `base` returns the subtask's newest completed checkpoint, or nil if there is none.
 func (h *State) base() (base *backend.Base) {
 	if !h.checkpoints {
 		return nil // each savepoint has files of its own
@@ -185,12 +185,12 @@ func checkParts(handles []*holdfastv1.StateHandle) error {
 	return fmt.Errorf("the state backend used one of the reserved formats %q and %q for a snapshot part; it must use another name", coordinator.OperatorStateFormat, coordinator.InFlightFormat)
 }
 
-// shares reports whether some of the handles are files of an older checkpoint.
+// `shares` reports whether any of the handles are files of an older checkpoint.
 func shares(handles []*holdfastv1.StateHandle) bool {
 	return slices.ContainsFunc(handles, func(x *holdfastv1.StateHandle) bool { return x.Shared })
 }
 
-// newBytes returns the bytes that were written for this checkpoint alone.
+// newBytes returns the number of bytes that were written for this checkpoint alone.
 func newBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	for _, x := range handles {
 		if !x.Shared {
@@ -200,7 +200,7 @@ func newBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
-// cannotWrite tells the log that a checkpoint cannot get the subtask's snapshot.
+// cannotWrite reports to the log that the subtask's snapshot for a checkpoint cannot be written.
 func (h *State) cannotWrite(ctx context.Context, checkpoint uint64, err error) {
 	if ctx.Err() != nil {
 		if h.ctx.Err() == nil { // else the attempt is over
@@ -264,8 +264,9 @@ func (h *State) proposeParts(ctx context.Context, token, checkpoint uint64, part
 	return nil
 }
 
-// Finish writes the final state of a subtask and records in the log that it has finished. Every later checkpoint uses this state; without
-// checkpoints none is kept. An error says why the attempt cannot finish, and is FENCED if the attempt has already ended.
+// Finish writes the final state of a subtask and records in the log that the subtask has finished. Every later checkpoint uses this
+// state; without checkpoints none is kept. An error says why the attempt cannot finish, and is FENCED if the attempt has already
+// ended.
 func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end *holdfastv1.Finished, state OperatorStatePart) *holdfastv1.Error {
 	h.uploads.End()
 	f := &internalv1.Finish{SubtaskId: h.subtask, FencingToken: token, Positions: end.GetPositions(), Totals: end.GetTotals()}

@@ -16,12 +16,12 @@ const (
 
 // yielder pauses the background work of a state while its job takes a checkpoint (rule F20).
 type yielder struct {
-	// pending returns the job's pending checkpoint, or 0.
+	// `pending` returns the job's pending checkpoint, or 0.
 	pending func() uint64
 	limit   time.Duration
 
 	mu         sync.Mutex
-	checkpoint uint64 // the last one for which it has paused
+	checkpoint uint64 // the last checkpoint for which the yielder has paused
 }
 
 func (m *States) yielderOf(sub *subject) *yielder {
@@ -42,6 +42,6 @@ func (y *yielder) yield() {
 	}
 	y.checkpoint = id
 	for end := time.Now().Add(y.limit); time.Until(end) >= yieldPoll && y.pending() == id; {
-		time.Sleep(yieldPoll) // the pause is the purpose: it leaves the processor to the checkpoint
+		time.Sleep(yieldPoll) // the pause is deliberate: it leaves the CPU to the checkpoint
 	}
 }

@@ -22,7 +22,7 @@ func ProcessOf(h *holdfastv1.Hello) *holdfastv1.Process {
 	}
 }
 
-// BoundSample returns a sample of a subtask within the limits.
+// BoundSample returns a copy of a subtask's record sample, truncated to the limits.
 func BoundSample(s *holdfastv1.RecordSample, subtask uint32) *holdfastv1.RecordSample {
 	return &holdfastv1.RecordSample{
 		Kind: s.Kind, Operator: name(s.Operator), TimestampMs: s.TimestampMs, TimeMs: s.TimeMs, SubtaskIndex: subtask,
@@ -30,7 +30,7 @@ func BoundSample(s *holdfastv1.RecordSample, subtask uint32) *holdfastv1.RecordS
 	}
 }
 
-// BoundFunctions returns the times of the functions of a chain within the limits.
+// BoundFunctions returns the reported times of a chain's functions, truncated to the limits.
 func BoundFunctions(reported []*holdfastv1.FunctionTime, chain []string) (kept []*holdfastv1.FunctionTime) {
 	for _, f := range reported {
 		if len(kept) < probe.MaxFunctions && slices.Contains(chain, f.OperatorUid) {

@@ -13,27 +13,29 @@ import (
 )
 
 const (
-	// jobBytes bounds the log lines of a job, and separately its samples. nodeBytes bounds both for all jobs.
+	// jobBytes limits the size of a job's log lines, and separately the size of its samples. nodeBytes limits the total of both for
+	// all jobs.
 	jobBytes, nodeBytes = 128 << 10, 16 << 20
-	// entryBytes is about the memory that a line or a sample takes besides its encoding.
+	// entryBytes is the approximate memory overhead of a line or a sample, in addition to its encoding.
 	entryBytes = 160
 	// keptSamples is how many late records, and how many failed records, are kept for each operator.
 	keptSamples = 10
 )
 
-// Recent keeps the newest log lines and samples of each job, by the job's name. It is safe for concurrent use, and its zero value is ready.
+// Recent keeps the newest log lines and samples of each job, by the job's name. It is safe for concurrent use, and its zero value
+// is ready to use.
 type Recent struct {
 	mu    sync.Mutex
 	jobs  map[string]*recentOfJob
 	bytes int
-	// writes counts the calls of change.
+	// `writes` counts the calls to `change`.
 	writes uint64
 }
 
 type recentOfJob struct {
 	lines   queue[*holdfastv1.LogLine]
 	samples queue[*holdfastv1.RecordSample]
-	// written is Recent.writes at the last change.
+	// `written` is the value of Recent.writes at the job's last change.
 	written uint64
 }
 
@@ -93,7 +95,7 @@ func (r *Recent) AddLine(job string, from *holdfastv1.Process, l *holdfastv1.Log
 	r.change(job, func(j *recentOfJob) { j.lines.add(l) })
 }
 
-// AddSample keeps a late or failed record, which BoundSample has returned.
+// AddSample stores a sample of a late or failed record. The sample must come from BoundSample.
 func (r *Recent) AddSample(job string, s *holdfastv1.RecordSample) {
 	r.change(job, func(j *recentOfJob) {
 		var same []int

@@ -11,17 +11,17 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxSums bounds the metrics of a job in one answer.
+// maxSums limits the number of a job's metrics in one response.
 const maxSums = 2000
 
-// Sums adds up metrics of the same name. Its zero value is ready.
+// Sums adds up metrics of the same name. Its zero value is ready to use.
 type Sums struct {
 	// Truncated is set once a metric has been left out.
 	Truncated bool
 	byName    map[metricName]*holdfastv1.JobMetric
 }
 
-// metricName has the operator, the function, the group, the name and the kind of a metric.
+// metricName identifies a metric by its operator, function, group, name and kind.
 type metricName [5]string
 
 // AddSubtask adds the metric of one subtask.
@@ -37,7 +37,8 @@ func (s *Sums) AddSubtask(m *holdfastv1.Metric) {
 	s.Add(one)
 }
 
-// Add adds the sum over some subtasks. A histogram whose bounds differ from the first one of its name is left out.
+// Add adds a metric that is already summed over some subtasks. It skips a histogram whose bounds differ from those of the first
+// histogram with the same name.
 func (s *Sums) Add(m *holdfastv1.JobMetric) {
 	t := m.Total
 	if t.GetValue() == nil { // a newer node knows more kinds

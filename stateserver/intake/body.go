@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxDiscardBytes and discardLimit bound the reading of a body that is not needed.
+	// maxDiscardBytes and discardLimit limit the bytes and the time spent reading a body that is not needed.
 	maxDiscardBytes = 64 << 20
 	discardLimit    = 5 * time.Second
 )
@@ -26,10 +26,10 @@ type Body struct {
 	claim
 	request *http.Request
 	control *http.ResponseController
-	// from is nil until the first message is read.
+	// `from` is nil until the first message is read.
 	from *bufio.Reader
 	raw  io.Reader
-	// refusal is why a message was not read, as a status.
+	// `refusal` is the gRPC status that explains why a message was not read.
 	refusal error
 }
 
@@ -43,9 +43,9 @@ func ElementBytes(m proto.Message) int64 {
 	return shapeOf(m.ProtoReflect().Descriptor()).largestElement
 }
 
-// Next returns the next message once there is room to decode it. The parameter limit is its maximum size in bytes. Each object in
-// it is expected to take objectBytes. The room is held until the next call, or until Close. The error is io.EOF after the last
-// message, otherwise a status.
+// Next returns the next message once there is room to decode it. `limit` is the message's maximum size in bytes. Each object in the
+// message is expected to take objectBytes. The room is held until the next call, or until Close. Next returns io.EOF after the last
+// message. Any other error is a gRPC status.
 func (b *Body) Next(limit int, objectBytes int64) ([]byte, error) {
 	b.release()
 	message, err := b.next(limit, objectBytes)
@@ -99,7 +99,7 @@ func (b *Body) next(limit int, objectBytes int64) ([]byte, error) {
 	return message, b.takeExpansion(b.request.Context(), size, size+scan.expansion)
 }
 
-// largest returns the most bytes that a message of this body can have.
+// `largest` returns the maximum possible size in bytes of a message in this body.
 func (b *Body) largest(limit int) int64 {
 	if b.request.ContentLength < 0 {
 		return int64(limit)
@@ -127,7 +127,7 @@ func (b *Body) unreadable(err error) error {
 }
 
 // Discard reads and drops the rest of the body, within bounds. Many clients read the answer only after they have sent everything,
-// and would see a reset connection in its place.
+// and would see a reset connection instead.
 func (b *Body) Discard() {
 	waitsForContinue := b.from == nil && strings.EqualFold(b.request.Header.Get("Expect"), "100-continue")
 	if b.request.ContentLength == 0 || b.raw == nil || waitsForContinue {
@@ -135,7 +135,7 @@ func (b *Body) Discard() {
 	}
 	_ = b.control.SetReadDeadline(time.Now().Add(discardLimit))
 	if _, err := io.CopyN(io.Discard, b.raw, maxDiscardBytes); errors.Is(err, io.EOF) {
-		_ = b.control.SetReadDeadline(time.Time{}) // the answer may be a stream without an end
+		_ = b.control.SetReadDeadline(time.Time{}) // the response may be an endless stream
 	}
 	b.raw = nil
 }
@@ -146,7 +146,7 @@ func (b *Body) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// Close gives back the room of the last message.
+// Close releases the memory that was reserved for the last message.
 func (b *Body) Close() error {
 	b.close()
 	return nil

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// aheadBytes is how much a connection reads while it has calls that are neither admitted nor ended. It is more than the headers
-	// of a call and a small message.
+	// aheadBytes is the number of bytes that a connection may read while it has calls that are neither admitted nor ended. It is
+	// enough for the headers of a call and a small message.
 	aheadBytes = 128 << 10
-	// strangerPause is how long a connection without a known caller waits at that point before it is closed. Fetching the keys of
-	// an OIDC issuer takes less.
+	// strangerPause is how long a connection without a known caller waits after reaching aheadBytes, before it is closed. Fetching
+	// an OIDC issuer's keys takes less time.
 	strangerPause = 20 * time.Second
 	// knownPause is how long the connection of a known caller waits before it continues reading. Its other streams wait just as
 	// long.
@@ -29,7 +29,7 @@ const (
 )
 
 // Throttle returns the options that keep a server from reading far ahead of its decision about a call. gRPC buffers a whole window
-// for each call as fast as the bytes come, whether or not its handler has begun. secure is nil for a port without TLS.
+// for each call as fast as the bytes come, whether or not its handler has begun. `secure` is nil for a port without TLS.
 func Throttle(secure credentials.TransportCredentials) []grpc.ServerOption {
 	if secure == nil {
 		secure = insecure.NewCredentials()
@@ -69,14 +69,14 @@ func (t throttling) Clone() credentials.TransportCredentials {
 // conn is a connection that pauses its reading while calls wait for a decision.
 type conn struct {
 	net.Conn
-	// changed wakes a paused Read.
+	// `changed` wakes a paused Read.
 	changed chan struct{}
-	// known is set once a call on the connection has had a known caller.
+	// `known` is set once a call on the connection has come from a known caller.
 	known, closed atomic.Bool
 
 	mu sync.Mutex
-	// The field undecided holds the calls that are neither admitted nor ended. The field ahead counts the bytes that were read
-	// since there last were no such calls.
+	// The field `undecided` holds the calls that are neither admitted nor ended. The field `ahead` counts the bytes that were read
+	// since `undecided` was last empty.
 	undecided []*arrival
 	ahead     int
 }
@@ -85,7 +85,7 @@ func newConn(c net.Conn) *conn {
 	return &conn{Conn: c, changed: make(chan struct{}, 1)}
 }
 
-// connAddr leads from a call to its connection, which gRPC shows in no other way.
+// connAddr lets a call find its connection, which gRPC exposes in no other way.
 type connAddr struct {
 	net.Addr
 	conn *conn
@@ -136,14 +136,14 @@ func (c *conn) pause() error {
 	return nil
 }
 
-// Write implements net.Conn. gRPC keeps buffering a call that has ended until it has written its status, so the call counts until
-// then.
+// Write implements net.Conn. gRPC keeps buffering a call that has ended until the call's status is written, so the call counts
+// until then.
 func (c *conn) Write(b []byte) (int, error) {
 	c.forget((*arrival).ended)
 	return c.Conn.Write(b)
 }
 
-// forget stops counting some calls as undecided.
+// `forget` stops counting the calls that `which` selects as undecided.
 func (c *conn) forget(which func(*arrival) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,18 +17,19 @@ import (
 )
 
 const (
-	// smallBytes is the size up to which a message needs no room, so that a flood of large requests cannot keep out `holdfast cancel`.
+	// smallBytes is the size up to which a message needs no memory reservation, so that a flood of large requests cannot keep out
+	// `holdfast cancel`.
 	smallBytes = 16 << 10
-	// The constant copies is how many times the bytes of a message are in memory at once: as received, in one piece, and in the
-	// decoded fields.
+	// `copies` is the number of copies of a message that are in memory at once: the bytes as received, the bytes joined into one
+	// buffer, and the decoded fields.
 	copies = 3
 	// maxDepth bounds the nesting of a message. The deepest message of the API has fewer than ten levels.
 	maxDepth = 32
-	// maxWaiting bounds the requests that wait for room.
+	// maxWaiting limits the number of requests that wait for memory.
 	maxWaiting = 64
-	// waitLimit bounds how long a request waits for room.
+	// waitLimit limits how long a request waits for memory.
 	waitLimit = 20 * time.Second
-	// readLimit bounds how long a message may take to arrive, so that a slow sender cannot keep its room.
+	// readLimit bounds how long a message may take to arrive, so that a slow sender cannot hold on to its reserved memory.
 	readLimit = 2 * time.Minute
 	// largeHeap is the heap size beyond which the limits stop growing.
 	largeHeap = 2 << 30
@@ -36,19 +37,20 @@ const (
 
 // Gate limits the memory that a node spends on reading requests. It is safe for concurrent use.
 type Gate struct {
-	// The pool bodies has room for the bytes of messages, and is the node's budget. The pool expansions has room for the additional
-	// memory that decoded messages need, up to maxExpansion. A request always takes from the pool bodies first, so two requests
-	// never wait for each other.
+	// `bodies` provides memory for the bytes of messages, and is the node's budget. `expansions` provides the additional memory
+	// that decoded messages need, up to maxExpansion. A request always takes from `bodies` first, so two requests never wait for
+	// each other.
 	bodies, expansions pool
 	maxExpansion       int64
-	// uploads counts the streams on which a client sends a savepoint. gRPC buffers a whole window for each of them.
+	// `uploads` counts the streams on which a client sends a savepoint. gRPC buffers a whole window for each of them.
 	uploads    *semaphore.Weighted
 	maxUploads int64
 	waiting    atomic.Int32
-	// garbage counts the room that was given back since the gate last ran the collector, which it does at maxGarbage.
+	// `garbage` counts the bytes that were released since the gate last ran the garbage collector. The gate runs the collector when
+	// the count reaches maxGarbage.
 	garbage    atomic.Int64
 	maxGarbage int64
-	// waitLimit and readLimit are the constants of these names, except in tests.
+	// waitLimit and readLimit equal the constants with the same names, except in tests.
 	waitLimit, readLimit time.Duration
 }
 
@@ -72,7 +74,7 @@ func (p fixedPool) TryTake(n int64) (release func(), ok bool) {
 }
 
 // budgetPool is the part of a node's budget that is shared by all requests. A request that is larger than the whole pool waits
-// until it is alone.
+// until no other request uses the pool.
 type budgetPool struct {
 	memory *budget.Budget
 	room   *semaphore.Weighted
@@ -104,7 +106,7 @@ func (p budgetPool) count(n int64) (release func()) {
 	}
 }
 
-// NewGate returns a gate for a node with a budget, whose heap may have heapBytes.
+// NewGate returns a gate for a node with the given memory budget and a heap of up to heapBytes.
 func NewGate(memory *budget.Budget, heapBytes int64) *Gate {
 	maxGarbage := heapBytes / 8
 	heapBytes = min(heapBytes, largeHeap)
@@ -131,19 +133,20 @@ func overloaded() error {
 		"another node"))
 }
 
-// claim is the room that one call holds for its current message. It is safe for concurrent use.
+// `claim` is the memory that one call has reserved for its current message. It is safe for concurrent use.
 type claim struct {
 	gate *Gate
 
 	mu sync.Mutex
-	// The field held is the room in bytes. The functions in the field releases give that room back.
+	// `held` is the number of reserved bytes. The functions in `releases` release them.
 	held     int64
 	releases []func()
-	// closed is set when the call has ended. A goroutine of the call may still be reading then.
+	// `closed` is set when the call has ended. A goroutine of the call may still be reading then.
 	closed bool
 }
 
-// takeBody takes room for a message of the given size. Unless the flag wait is set, it fails at once if there is no room.
+// takeBody reserves memory for a message of the given size. Unless `wait` is set, it fails at once if not enough memory is
+// available.
 func (c *claim) takeBody(ctx context.Context, size int64, wait bool) error {
 	if size <= smallBytes {
 		return nil
@@ -151,7 +154,7 @@ func (c *claim) takeBody(ctx context.Context, size int64, wait bool) error {
 	return c.take(ctx, c.gate.bodies, copies*size, wait)
 }
 
-// takeExpansion waits for room for the decoded form of a message that has passed checkDecoded.
+// takeExpansion waits until it can reserve memory for the decoded form of a message. The message must have passed checkDecoded.
 func (c *claim) takeExpansion(ctx context.Context, size, decoded int64) error {
 	if decoded-size <= copies*smallBytes {
 		return nil
@@ -188,8 +191,8 @@ func (g *Gate) await(ctx context.Context, from pool, n int64) (release func(), o
 	return release, err == nil
 }
 
-// collect frees the memory of past requests before their room is used again. Large requests leave garbage faster than a concurrent
-// collection removes it, and the limit of the heap is a soft one.
+// `collect` runs the garbage collector to free the memory of past requests before that memory is reserved again. Large requests
+// leave garbage faster than a concurrent collection removes it, and the limit of the heap is a soft one.
 func (g *Gate) collect(released int64) {
 	if g.garbage.Add(released) >= g.maxGarbage {
 		g.garbage.Store(0)
@@ -197,7 +200,7 @@ func (g *Gate) collect(released int64) {
 	}
 }
 
-// release gives back the room of the current message.
+// `release` releases the memory that is reserved for the current message.
 func (c *claim) release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -211,7 +214,7 @@ func (c *claim) release() {
 	c.held, c.releases = 0, nil
 }
 
-// close releases the room, and keeps the claim from taking more.
+// `close` releases the reserved memory, and prevents further reservations.
 func (c *claim) close() {
 	c.mu.Lock()
 	c.closed = true

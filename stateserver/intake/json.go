@@ -1,26 +1,26 @@
 package intake
 
-// maxFields is more than any message has. An object with more members is a map.
+// maxFields exceeds the number of fields in any message. An object with more members must be a map.
 const maxFields = 64
 
-// jsonScan finds the end of a JSON object or array, and estimates what its elements take in memory. It does not check the syntax,
+// jsonScan finds the end of a JSON object or array, and estimates how much memory its elements take. It does not check the syntax,
 // which the decoder does.
 type jsonScan struct {
-	// objectBytes is what one object takes.
+	// objectBytes is the memory that one object takes.
 	objectBytes int64
 
-	// The field begun is set at the first byte that is not white space, and the field complete is set at the last bracket.
+	// The field `begun` is set at the first byte that is not white space, and the field `complete` is set at the last bracket.
 	begun, complete   bool
 	inString, escaped bool
 	depth             int
-	// levels has the objects and arrays that are open.
+	// `levels` is the stack of open objects and arrays.
 	levels [maxDepth + 2]struct {
 		array   bool
 		members int
 	}
 	// afterObject is set while the last value was an object.
 	afterObject bool
-	// expansion is the memory that the elements take in addition to their content.
+	// `expansion` is the memory that the elements take in addition to their content.
 	expansion int64
 }
 

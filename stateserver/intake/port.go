@@ -15,13 +15,15 @@ import (
 // registered through Registrar.
 type Port struct {
 	Gate *Gate
-	// Paid is set for a server within the process, whose callers hold the room for their requests already.
+	// Paid is set for an in-process server, whose callers have already reserved memory for their requests.
 	Paid bool
-	// Identify finds out who calls, before any message is read. Its error ends the call, and its context is the handler's. It may be nil.
+	// Identify identifies the caller before any message is read. An error ends the call. The returned context is passed to the
+	// handler. Identify may be nil.
 	Identify func(ctx context.Context, method string) (context.Context, error)
 	// IsOpen reports whether anybody may call a method. Such a method takes only small messages. It may be nil.
 	IsOpen func(method string) bool
-	// LaterLimits has the duplex methods whose messages after the first may be larger than link.MaxMessageBytes, with their limits.
+	// LaterLimits maps duplex methods to the size limit for their messages after the first. That limit may exceed
+	// link.MaxMessageBytes.
 	LaterLimits map[string]int
 	// Received is called with each message and its size in bytes. It may be nil.
 	Received func(m proto.Message, size int)
@@ -45,8 +47,8 @@ func (p *Port) identify(ctx context.Context, method string) (context.Context, er
 	return nil, err
 }
 
-// Registrar returns a registrar for the server whose unary methods read their request through the gate. An interceptor cannot do
-// that, because gRPC decodes the request before it calls one.
+// Registrar wraps the server so that the unary methods registered on it read their requests through the gate. An interceptor cannot
+// do that, because gRPC decodes the request before it calls any interceptor.
 func (p *Port) Registrar(server *grpc.Server) *Registrar { return &Registrar{server, p} }
 
 // Registrar is a gRPC server on which services are registered.

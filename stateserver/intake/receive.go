@@ -28,15 +28,15 @@ type transportStream interface {
 	RecvCompress() string
 }
 
-// kind says how the messages of a call get their room.
+// `kind` is the type of a call. It determines how memory is reserved for the call's messages.
 type kind int
 
 const (
 	// unary is a call with one request and one answer.
 	unary kind = iota
-	// download is a call with one request and a stream of answers.
+	// `download` is a call with one request and a stream of responses.
 	download
-	// upload is a stream of requests that is answered at its end.
+	// `upload` is a stream of requests with one response at the end.
 	upload
 	// duplex is a stream in both directions, such as that of a worker. Its protocol bounds what is in flight after the first message,
 	// and its heartbeats must not wait for other callers.
@@ -45,11 +45,11 @@ const (
 
 func (k kind) streamsRequests() bool { return k == upload || k == duplex }
 
-// maxPlainExpansion is the memory that a later message of a duplex stream may take beyond its bytes without asking for room.
-// Batches of records stay below it.
+// maxPlainExpansion is the memory that a later message of a duplex stream may take beyond its bytes without a reservation. Batches
+// of records stay below it.
 const maxPlainExpansion = 16 << 20
 
-// receiver reads the messages of one call. Only one goroutine at a time may call receive.
+// receiver reads the messages of one call. Only one goroutine at a time may call `receive`.
 type receiver struct {
 	claim
 	port *Port
@@ -57,10 +57,10 @@ type receiver struct {
 	from transportStream
 	kind kind
 	open bool
-	// limit bounds the next message. laterLimit replaces it after the first one, if it is higher.
+	// `limit` is the maximum size of the next message. After the first message, laterLimit replaces it if laterLimit is higher.
 	limit, laterLimit int
 	header            [5]byte
-	// The field begun is set after the first message. The field failed is the error that has ended the reading.
+	// The field `begun` is set after the first message. The field `failed` is the error that has ended the reading.
 	begun  bool
 	failed error
 }
@@ -128,8 +128,9 @@ func (r *receiver) next(m proto.Message) error {
 	return r.decode(b, m)
 }
 
-// body takes room for a message and reads it. A new call does not wait for room, because gRPC keeps buffering its bytes meanwhile.
-// An upload may wait, since the number of uploads is bounded, and so may the stream of a worker that has been accepted.
+// `body` reserves memory for a message and reads the message. A new call does not wait for memory, because gRPC keeps buffering its
+// bytes meanwhile. An upload may wait, since the number of uploads is bounded, and so may the stream of a worker that has been
+// accepted.
 func (r *receiver) body(size int, compressed bool) (mem.BufferSlice, error) {
 	room := size
 	if compressed {
@@ -152,7 +153,7 @@ func (r *receiver) body(size int, compressed bool) (mem.BufferSlice, error) {
 		err  error
 	}
 	done := make(chan result, 1)
-	go func() { // it ends with the call at the latest
+	go func() { // the goroutine ends with the call at the latest
 		data, err := r.read(size)
 		done <- result{data, err}
 	}()
@@ -171,7 +172,7 @@ func (g *Gate) tooSlow() error {
 	return status.Errorf(codes.DeadlineExceeded, "the request did not arrive within %s; send smaller messages, or use a faster connection", g.readLimit)
 }
 
-// read reads the bytes of a message, and the end of the stream if the call has only one.
+// read reads the bytes of a message, and the end of the stream if the call has only one message.
 func (r *receiver) read(size int) (mem.BufferSlice, error) {
 	data, err := r.from.Read(size)
 	if err != nil {
@@ -234,8 +235,8 @@ func (r *receiver) decode(b []byte, m proto.Message) error {
 	return nil
 }
 
-// CheckSize returns the error with which a port would refuse a message for its size. It spares a caller within the process the copies
-// of sending it.
+// CheckSize returns the error with which a port would refuse a message for its size. An in-process caller can use it to avoid the
+// copies that sending the message would make.
 func CheckSize(m proto.Message) error {
 	if size := proto.Size(m); size > link.MaxMessageBytes {
 		return tooLarge(m, fmt.Sprint(size), link.MaxMessageBytes)
@@ -248,8 +249,8 @@ func tooLarge(m proto.Message, size string, limit int) error {
 	return failure.Status(failure.TooLarge(fmt.Sprintf("a message %s has %s bytes, at most %d are allowed; send several", name, size, limit)))
 }
 
-// garbage returns the error for bytes that are not a valid message. The error has a reason, because clients take a plain gRPC error
-// for a broken stream, and retry.
+// `garbage` returns the error for bytes that are not a valid message. The error has a reason, because clients take a plain gRPC
+// error for a broken stream, and retry.
 func (r *receiver) garbage(m proto.Message, size int) error {
 	e := failure.Violation("3.7", fmt.Sprintf("the %d bytes are not a valid %s; the client was generated from another proto file, or a proxy has changed the request",
 		size, m.ProtoReflect().Descriptor().Name()))
@@ -259,7 +260,7 @@ func (r *receiver) garbage(m proto.Message, size int) error {
 	return failure.Status(e)
 }
 
-// broken turns an error of the transport into a status, as gRPC does.
+// `broken` converts a transport error into a status, as gRPC does.
 func broken(err error) error {
 	if _, ok := status.FromError(err); ok {
 		return err

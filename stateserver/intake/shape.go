@@ -17,9 +17,9 @@ const (
 	mapEntryBytes = 96
 )
 
-// shape says how much memory the fields of a type of message take.
+// `shape` describes how much memory the fields of a message type take.
 type shape struct {
-	// bytes is the size of the message's struct.
+	// `bytes` is the size of the message's struct.
 	bytes  int64
 	fields map[protowire.Number]fieldShape
 	// largestElement is the size of the largest struct that a list holds, in this message or in one within it.
@@ -27,15 +27,15 @@ type shape struct {
 }
 
 type fieldShape struct {
-	// The field each is the memory that one occurrence takes in addition to its content.
+	// `each` is the memory that one occurrence of the field takes in addition to its content.
 	each int64
-	// packed is set for a list of numbers, whose elements may all be in one occurrence.
+	// `packed` is set for a list of numbers, whose elements may all be in one occurrence.
 	packed bool
-	// message is nil for a field that is not a message.
+	// `message` is nil for a field that is not a message.
 	message *shape
 }
 
-// shapes has a *shape for each protoreflect.MessageDescriptor that was asked for.
+// `shapes` caches a *shape for each protoreflect.MessageDescriptor that has been requested.
 var shapes sync.Map
 
 func shapeOf(d protoreflect.MessageDescriptor) *shape {

@@ -88,7 +88,7 @@ func (s *Directories) Close() {
 	for _, o := range s.opened {
 		select {
 		case <-o.opened:
-			_ = o.st.Close() // nothing waits for it any more
+			_ = o.st.Close() // nothing depends on the storage any more
 		default: // connect closes it
 		}
 	}
@@ -156,7 +156,7 @@ func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) boo
 
 var errHidden = errors.New("the file is missing although it was just written: another file system was mounted there meanwhile")
 
-// visible returns an error if a committed file is no longer visible, because a mount may change at any time.
+// `visible` returns an error if a committed file is no longer visible, because a mount may change at any time.
 func (f *Files) visible(ctx context.Context, name string) error {
 	if !strings.HasPrefix(f.s.URL(), "file:") {
 		return nil
@@ -168,7 +168,7 @@ func (f *Files) visible(ctx context.Context, name string) error {
 	return &storage.Error{Op: "write", URL: storage.JoinURL(f.s.URL(), name), Kind: storage.ErrUnavailable, Err: errHidden}
 }
 
-// committed checks that the first file of a checkpoint is still visible after the newest one was committed.
+// `committed` checks that the first file of a checkpoint is still visible after the newest one was committed.
 func (f *Files) committed(ctx context.Context, name string) error {
 	f.mu.Lock()
 	first := f.first
@@ -207,7 +207,7 @@ func (f *Files) Early() backend.EarlyFiles { return earlyFiles{f} }
 
 type earlyFiles struct{ *Files }
 
-// Create implements [backend.Files]. Each upload stands alone, because earlier ones may have been deleted.
+// Create implements [backend.Files]. Each upload is independent of the others, because earlier ones may have been deleted.
 func (f earlyFiles) Create(ctx context.Context, name, format string, shared bool) (backend.Writer, error) {
 	f.Begin()
 	return f.Files.Create(ctx, name, format, shared)

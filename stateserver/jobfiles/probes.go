@@ -14,7 +14,7 @@ const (
 	probeAge  = time.Hour
 )
 
-// DeleteProbes deletes the test files left by nodes that were killed while they checked a directory.
+// DeleteProbes deletes the test files left by nodes that were killed while checking a directory.
 func DeleteProbes(ctx context.Context, dir storage.Storage, now time.Time) error {
 	before := now.Add(-probeAge)
 	probes := storage.Sub(dir, ProbesDir)

@@ -56,7 +56,7 @@ func (p *Uploads) Begin(ctx context.Context, checkpoint uint64, write func(ctx c
 	}()
 }
 
-// Running returns the checkpoint of the upload that is under way, and its meter; nil if there is none.
+// Running returns the checkpoint and the meter of the upload in progress. The meter is nil if there is no upload.
 func (p *Uploads) Running() (checkpoint uint64, meter *storage.Meter) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -72,7 +72,7 @@ func (p *Uploads) Running() (checkpoint uint64, meter *storage.Meter) {
 	}
 }
 
-// Decided cancels the upload if its checkpoint no longer waits for it. The parameter waits is the checkpoint that is waiting, or 0.
+// Decided cancels the upload if its checkpoint is no longer waiting for it. `waits` is the checkpoint that is waiting, or 0.
 func (p *Uploads) Decided(waits uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -81,7 +81,7 @@ func (p *Uploads) Decided(waits uint64) {
 	}
 }
 
-// End ends the upload that is under way, and waits for it.
+// End cancels the upload in progress, and waits for it to stop.
 func (p *Uploads) End() {
 	if u := p.giveUp(); u != nil {
 		<-u.done
@@ -163,7 +163,7 @@ func HandleOf(h *holdfastv1.StateHandle, err error) ([]*holdfastv1.StateHandle, 
 	return []*holdfastv1.StateHandle{h}, nil
 }
 
-// log is where commands go.
+// `log` is the part of the replicated log that accepts commands.
 type log interface {
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Now() time.Time
@@ -176,8 +176,7 @@ func AbortCheckpoint(ctx context.Context, l log, jobID string, checkpoint uint64
 	}}}) // refused: it is decided
 }
 
-// Transient reports whether an error is one of the checkpoint storage that may heal by
-// itself.
+// Transient reports whether err is a checkpoint storage error that may resolve itself.
 func Transient(err error) bool {
 	var s *storage.Error
 	return errors.As(err, &s) && !storage.Permanent(err) && !errors.Is(err, backend.ErrDamaged)

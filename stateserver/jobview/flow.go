@@ -12,18 +12,18 @@ const (
 	BusyMs          = 500
 )
 
-// Flow sums up the last seconds of one or more subtasks. A pointer is nil if no subtask reports the figure.
+// Flow summarizes the last few seconds of one or more subtasks. A pointer field is nil if no subtask reports that figure.
 type Flow struct {
 	In, Out, BytesIn, BytesOut *float64 // a second
 	Busiest                    *holdfastv1.SubtaskDescription
 	MostBackpressuredMs        uint32
-	QueuePercent               *uint32 // of the fullest input queue
-	Late                       uint64  // records, since the attempts started
-	Lag                        *int64  // records, at the last checkpoint
+	QueuePercent               *uint32 // fill level of the fullest input queue
+	Late                       uint64  // number of late records since the attempts started
+	Lag                        *int64  // number of unread records at the last checkpoint
 	Time
 }
 
-// Time is the event time of the slowest of some subtasks.
+// Time is the event time of the slowest subtask in a group.
 type Time struct {
 	Watermark, DataTime *int64
 	// HeldBackBy names the input that holds the watermark back: a split as topic-partition, or a subtask as "operator (index)".
@@ -46,7 +46,7 @@ func Lag(p *holdfastv1.Position) *int64 {
 	return new(max(p.GetHighWatermark()-p.GetNextOffset(), 0))
 }
 
-// Percent converts milliseconds a second to a rounded percentage.
+// Percent converts milliseconds per second to a rounded percentage.
 func Percent(ms uint32) int { return int(min(ms, 1000)+5) / 10 }
 
 // IsBusy reports whether a subtask is so busy that others may have to wait for it.

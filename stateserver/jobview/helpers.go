@@ -7,14 +7,15 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// IsDeadLetterSink reports whether a client has added an operator to take dead letters. Clients name it after its input.
+// IsDeadLetterSink reports whether o is an operator that a client added to receive dead letters. Clients name such an operator
+// after its input.
 func IsDeadLetterSink(o *holdfastv1.Operator) bool {
 	name, found := strings.CutSuffix(o.GetUid(), "-dead-letters")
 	return found && o.Sink != nil && len(o.Inputs) == 1 && (strings.HasPrefix(name, o.Inputs[0].OperatorUid) || strings.HasSuffix(name, "-own"))
 }
 
-// IsHelper reports whether a client has added an operator by itself: a sink for dead letters, or the deserializer of a source that
-// runs on the nodes.
+// IsHelper reports whether o is an operator that a client added automatically: a sink for dead letters, or the deserializer of a
+// source that runs on the nodes.
 func (g Graph) IsHelper(o *holdfastv1.Operator) bool {
 	source, found := strings.CutSuffix(o.GetUid(), "-records")
 	if found && len(o.Inputs) == 1 && o.Inputs[0].OperatorUid == source && len(o.States) == 0 && o.Sink == nil {
@@ -23,7 +24,7 @@ func (g Graph) IsHelper(o *holdfastv1.Operator) bool {
 	return IsDeadLetterSink(o)
 }
 
-// Operator returns the operator with a uid, or nil.
+// Operator returns the operator with the given uid, or nil.
 func (g Graph) Operator(uid string) *holdfastv1.Operator {
 	for _, c := range g {
 		for _, o := range c.Operators {
@@ -35,7 +36,7 @@ func (g Graph) Operator(uid string) *holdfastv1.Operator {
 	return nil
 }
 
-// fold sets the operators that each chain shows.
+// `fold` sets each chain's Shown list.
 func (g Graph) fold() {
 	for _, c := range g {
 		c.Shown = slices.DeleteFunc(slices.Clone(c.Operators), g.IsHelper)

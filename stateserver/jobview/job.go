@@ -1,5 +1,5 @@
-// Package jobview derives from a job's description what the command line, the console and the REST API show:
-// its chains of operators, and their throughput, load, lag and watermarks.
+// Package jobview derives display data from a job's description: the job's operator chains, and their throughput, load, lag and
+// watermarks. The command line, the console and the REST API all use it.
 package jobview
 
 import (
@@ -17,7 +17,7 @@ type Graph []*Chain
 // Chain is a group of operators that run in the same subtasks. Flink calls it a vertex.
 type Chain struct {
 	Operators []*holdfastv1.Operator
-	Shown     []*holdfastv1.Operator // without helpers; never empty
+	Shown     []*holdfastv1.Operator // the operators, excluding helpers; never empty
 	Subtasks  []*holdfastv1.SubtaskDescription
 	Inputs    []*Edge
 	Outputs   int // the number of edges that leave the chain

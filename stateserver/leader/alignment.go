@@ -6,7 +6,7 @@ import (
 )
 
 // align records the event times of a host's sources in alignment groups, and returns, for each source, the time of the slowest
-// source in its group. None of this is in the log; the next leader learns it from the next reports. The caller holds mu.
+// source in its group. These times are not in the log; the next leader learns them from the next reports. The caller holds mu.
 func (l *Leadership) align(r *internalv1.ReportStreamsRequest) (slowest []*internalv1.SlowestSource) {
 	groupOf := func(s *internalv1.OperatorStream) watermark.Group {
 		return watermark.Group{JobID: s.JobId, Name: s.Alignment.Group}

@@ -17,7 +17,7 @@ import (
 // deletionBatch is how many deleted files one log entry confirms.
 const deletionBatch = 256
 
-// delete deletes the files that the log lists for deletion, and records that.
+// delete deletes the files that the log lists for deletion, and records the deletion in the log.
 func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Deletion) error {
 	if !d.All {
 		if err := x.seesNewest(ctx, d.JobID, d.Directory, d.DirectoryID); err != nil {
@@ -38,7 +38,7 @@ func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Dele
 }
 
 // seesNewest returns an error if this node cannot see a job's newest checkpoint. A checkpoint that a host wrote without its mount
-// cannot replace older ones, so those must stay.
+// cannot replace older ones, so the older checkpoints must be kept.
 func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID string) error {
 	newest := func() (files []string) {
 		x.node.Read(func(view *coordinator.View, _ *keyed.Store) { files = view.NewestFiles(job) })
@@ -75,7 +75,7 @@ func (x *Exporter) deleteRestored(ctx context.Context, d coordinator.Deletion) e
 	return x.deleted(ctx, &internalv1.FilesDeleted{JobId: d.JobID, Restored: true})
 }
 
-// deleteNamed deletes files of a job that has not ended.
+// deleteNamed deletes the listed files of a job that has not ended.
 func (x *Exporter) deleteNamed(ctx context.Context, d coordinator.Deletion) error {
 	dir, err := x.directories.Get(ctx, d.Directory)
 	if err != nil {
@@ -101,8 +101,8 @@ func (x *Exporter) deleteNamed(ctx context.Context, d coordinator.Deletion) erro
 	return nil
 }
 
-// deleteJob deletes the directory of an ended job. A host that does not know of the end yet may still upload files, so the deletion
-// is repeated until no file has appeared for one checkpoint timeout.
+// deleteJob deletes the directory of an ended job. A host that does not yet know that the job has ended may still upload files, so
+// the deletion is repeated until no file has appeared for one checkpoint timeout.
 func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.Deletion) error {
 	dir, err := x.directories.Get(ctx, d.Directory)
 	if err != nil {
@@ -133,8 +133,8 @@ func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.D
 	return x.deleted(ctx, &internalv1.FilesDeleted{JobId: d.JobID, Directory: true})
 }
 
-// deleteTopics deletes the managed topics of a job of which nothing is left. A topic that the job did not create, or that the brokers
-// refuse to delete, stays with a warning.
+// deleteTopics deletes the managed topics of a job once nothing else is left of that job. A topic that the job did not create, or
+// that the brokers refuse to delete, is kept, and a warning is logged.
 func (x *Exporter) deleteTopics(ctx context.Context, d coordinator.TopicDeletion) error {
 	for _, s := range d.Sinks {
 		switch stays, err := x.topics(ctx, s, d.Created); {

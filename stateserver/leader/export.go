@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// export performs an export and records it. ctx covers this try, and the context lead covers the leadership.
+// export performs an export and records the result. `ctx` lasts for this try, and `lead` lasts as long as this node leads.
 func (x *Exporter) export(ctx, lead context.Context, t *exportTask, e coordinator.Export) error {
 	began := time.Now()
 	var snap *coordinator.Snapshot
@@ -88,7 +88,7 @@ func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapsh
 	}
 	url = storage.JoinURL(to.Files.URL(), to.Dir)
 	if len(snap.Sinks) > 0 && !snap.Moved {
-		// Never rewrite a complete manifest: restored jobs know it by its hash, and more output may have been published since.
+		// Never rewrite a complete manifest: restored jobs identify it by its hash, and more output may have been published since.
 		if whole, err := snapshots.Whole(ctx, to, snap); whole || err != nil {
 			return url, err
 		}
@@ -107,8 +107,8 @@ func (x *Exporter) writeNative(ctx context.Context, to snapshots.Target, snap *c
 	return snapshots.WriteNative(ctx, to, snap, x.source(snap))
 }
 
-// seen checks that this node can see the files that hosts have written. That matters for directories that may differ from node to
-// node.
+// `seen` checks that this node can see the files that hosts have written. The check matters when a directory may differ from node
+// to node.
 func seen(ctx context.Context, s storage.Storage, files []string) error {
 	if !strings.HasPrefix(s.URL(), "file:") {
 		return nil

@@ -24,10 +24,10 @@ import (
 // Every task is safe to repeat.
 
 const (
-	// exportTick is how often the exporter looks for work. It slows down to exportTickMax if looking at every job takes long.
-	// Without any task, it waits for a change of a job, for at most exportTickMax.
+	// exportTick is how often the exporter looks for work. The interval grows up to exportTickMax if scanning all jobs is slow. An
+	// exporter without tasks waits for a job to change, for at most exportTickMax.
 	exportTick, exportTickMax = 50 * time.Millisecond, 500 * time.Millisecond
-	// maxExportTasks limits the concurrent tasks for each storage server, so that a silent server delays no other.
+	// maxExportTasks limits the concurrent tasks for each storage server, so that an unresponsive server does not delay the others.
 	maxExportTasks = 8
 	// The first and the longest pause between two tries.
 	exportRetryFirst = 500 * time.Millisecond
@@ -37,7 +37,7 @@ const (
 // Node is the part of a node that the exporter depends on.
 type Node interface {
 	ClusterID() string
-	// Read concerns the state that this node has applied so far.
+	// Read calls fn with the state that this node has applied so far.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Now() time.Time
@@ -54,17 +54,17 @@ type Exporter struct {
 	topics      DeleteTopicsFunc
 	log         *slog.Logger
 	metrics     *exportMetrics
-	// patience is how long a savepoint is tried again while the storage does not
-	// answer.
+	// `patience` is how long a savepoint is retried while the storage does not respond.
 	patience time.Duration
 
-	// These fields belong to the current leadership.
+	// These fields are valid only while this node's current leadership lasts.
 	tasks map[taskKey]*exportTask
 	term  uint64
-	// underWay holds the tasks that are running. The field waiting holds those that wait for a free place at their server.
+	// underWay holds the running tasks. `waiting` holds the tasks that are queued because their storage server is at its task
+	// limit.
 	underWay map[taskKey]*exportTask
 	waiting  []waitingTask
-	// inherited are the savepoints that earlier leaders may have begun.
+	// `inherited` holds the savepoints that earlier leaders may have begun.
 	inherited map[taskKey]bool
 
 	done chan taskKey
@@ -103,7 +103,7 @@ type exportTask struct {
 	next    time.Time // no try before
 	pauses  *backoff.Backoff
 	message string // the last failure that was logged
-	// For a deletion: since when the job's directory has been seen empty.
+	// `empty` is when the job's directory was first seen empty. Only deletions use it.
 	empty time.Time
 	err   error // of the try that is done
 	again time.Duration
@@ -119,11 +119,11 @@ func newPauses() *backoff.Backoff {
 	return backoff.New(exportRetryFirst, exportRetryMax)
 }
 
-// DeleteTopicsFunc deletes those topics of a sink that are in the list created. The result stays explains why a topic will never be
-// deleted. If the function returns an error, the deletion is retried.
+// DeleteTopicsFunc deletes the sink's topics that are listed in `created`. The result `stays` explains why a topic will never be
+// deleted. If `err` is not nil, the deletion is retried.
 type DeleteTopicsFunc func(ctx context.Context, sink *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error)
 
-// NewExporter creates the exporter of a node. The function source reads the state of a completed checkpoint.
+// NewExporter creates the exporter of a node. The function `source` reads the state of a completed checkpoint.
 func NewExporter(node Node, leads *Leadership, directories *jobfiles.Directories, source func(*coordinator.Snapshot) snapshots.Source, topics DeleteTopicsFunc, log *slog.Logger) *Exporter {
 	return &Exporter{
 		node: node, leads: leads, directories: directories, source: source, topics: topics, log: log,
@@ -134,7 +134,7 @@ func NewExporter(node Node, leads *Leadership, directories *jobfiles.Directories
 // Collectors returns the metrics of the exporter.
 func (x *Exporter) Collectors() []prometheus.Collector { return x.metrics.all() }
 
-// Run works whenever this node leads, until ctx ends.
+// Run carries out export and deletion tasks whenever this node leads. It returns when ctx ends.
 func (x *Exporter) Run(ctx context.Context) {
 	for {
 		// A new term may have begun while the tasks of the previous one were ending.
@@ -149,7 +149,7 @@ func (x *Exporter) Run(ctx context.Context) {
 	}
 }
 
-// lead runs the exporter for one leadership. It returns once no task is running.
+// lead runs the exporter for one term as leader. It returns once no task is running.
 func (x *Exporter) lead(ctx context.Context, term uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -193,7 +193,7 @@ func (x *Exporter) work(ctx context.Context, until <-chan time.Time) {
 	}
 }
 
-// stop ends the tries and waits for them.
+// stop cancels the running tries and waits for them to end.
 func (x *Exporter) stop(cancel context.CancelFunc) {
 	cancel()
 	for x.running("") > 0 {
@@ -218,7 +218,7 @@ func serverOf(directory string) string {
 	return scheme + "://" + authority
 }
 
-// step starts the tasks that are due, and cancels those that are no longer listed because they are done or their checkpoint was
+// step starts the tasks that are due, and cancels those that the log no longer lists, because they are done or their checkpoint was
 // subsumed.
 func (x *Exporter) step(ctx context.Context) {
 	var exports []coordinator.Export
@@ -257,8 +257,8 @@ func (x *Exporter) step(ctx context.Context) {
 	}
 }
 
-// The method writes reports whether an export that is no longer listed is still writing files of a job. Those files may be deleted
-// only after it ends.
+// `writes` reports whether an export that the log no longer lists is still writing the job's files. Those files may be deleted only
+// after that export ends.
 func (x *Exporter) writes(job string, exports []coordinator.Export) bool {
 	for k, t := range x.underWay {
 		if k.job != job || k.kind != exportMetadata || t.cancel == nil {
@@ -276,7 +276,7 @@ func (x *Exporter) writes(job string, exports []coordinator.Export) bool {
 	return false
 }
 
-// offer begins a try if one may begin now.
+// offer starts a try of the given task if the task may run now.
 func (x *Exporter) offer(ctx context.Context, k taskKey, directory string, try func(context.Context, *exportTask) error) {
 	t := x.tasks[k]
 	if t == nil {
@@ -322,7 +322,7 @@ func (x *Exporter) begin(ctx context.Context, k taskKey, try func(context.Contex
 	})
 }
 
-// finished handles the end of a try. A failed task is retried after a pause, as long as it is listed.
+// finished handles the end of a try. A failed task is retried after a pause, as long as the log lists it.
 func (x *Exporter) finished(k taskKey) {
 	t := x.tasks[k]
 	t.cancel = nil

@@ -20,13 +20,13 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// leadTick bounds how late a timer of the coordinator may fire. While all jobs have ended, only timers of seconds or hours are
-// left, and restTick applies instead.
+// leadTick bounds how late a timer of the coordinator may fire. Once all jobs have ended, the remaining timers run for seconds or
+// hours, so restTick applies instead.
 const leadTick, restTick = 10 * time.Millisecond, 500 * time.Millisecond
 
-// Under constant change, steps take 1/stepShare of the time, since each one looks at every job. stepPause limits the pause between
-// two steps. With hundreds of jobs, it also decides how many checkpoints begin together and share their log writes, which are their
-// main cost.
+// Each step scans every job, so under constant change steps are limited to 1/stepShare of the time. stepPause limits the pause
+// between two steps. With hundreds of jobs, the pause also decides how many checkpoints begin together and share their log writes.
+// Log writes are the main cost of those checkpoints.
 const (
 	stepShare = 100
 	stepPause = 6 * leadTick
@@ -44,11 +44,11 @@ type Leadership struct {
 	term   uint64         // the term in which the driver leads
 	groups watermark.Groups
 	wakeup chan struct{}
-	// The channel turned gets a value when the driver starts or stops. Only the exporter reads it.
+	// `turned` receives a value when the driver starts or stops. Only the exporter reads it.
 	turned chan struct{}
 }
 
-// NewLeadership creates the leadership of a node. The function now returns the time that goes into commands.
+// NewLeadership creates the leadership of a node. The function `now` returns the time that goes into commands.
 func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, now func() time.Time) *Leadership {
 	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1), turned: make(chan struct{}, 1)}
 }
@@ -70,7 +70,7 @@ func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *intern
 	return answer, leads
 }
 
-// signal puts a value into a channel unless one is waiting there.
+// signal sends a value on ch, unless ch already holds one.
 func signal(ch chan<- struct{}) {
 	select {
 	case ch <- struct{}{}:
@@ -98,7 +98,8 @@ func (l *Leadership) Silence(id string) time.Duration {
 	return l.driver.Silence(l.now(), id)
 }
 
-// Refused looks at this leader's answer to a proposal. A request that was refused because a checkpoint is pending gets the next turn.
+// Refused inspects this leader's answer to a proposal. If a request was refused because a checkpoint is pending, that request gets
+// the next turn.
 func (l *Leadership) Refused(e *holdfastv1.Error) {
 	if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_PENDING {
 		return
@@ -110,7 +111,8 @@ func (l *Leadership) Refused(e *holdfastv1.Error) {
 	}
 }
 
-// Leads reports whether the driver runs, which it does once this node has applied everything that earlier leaders committed.
+// Leads reports whether the driver is running. The driver starts once this node has applied everything that earlier leaders
+// committed.
 func (l *Leadership) Leads() bool { return l.leadsIn() != 0 }
 
 // leadsIn returns the term in which this node leads, in the sense of Leads, or 0. No other node ever leads in that term.
@@ -123,8 +125,7 @@ func (l *Leadership) leadsIn() uint64 {
 	return l.term
 }
 
-// StandbySlots counts the slots that wait for a job; 0 if this node does not
-// lead.
+// StandbySlots returns the number of standby slots for the given job, or 0 if this node does not lead.
 func (l *Leadership) StandbySlots(view *coordinator.View, job string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -155,7 +156,7 @@ func (l *Leadership) ShortOf(view *coordinator.View, job string, overrides []*ho
 	return l.driver.ShortOf(l.now(), view, job, overrides)
 }
 
-// DescribeFlow adds the rates of a job's subtasks to its description, if this node leads.
+// DescribeFlow adds the rates of a job's subtasks to the description d. It does nothing unless this node leads.
 func (l *Leadership) DescribeFlow(view *coordinator.View, d *holdfastv1.JobDescription) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,7 +173,7 @@ func (l *Leadership) Totals(view *coordinator.View) map[string][]*holdfastv1.Ope
 	return l.driver.Totals(l.now(), view)
 }
 
-// Run leads whenever this node is the leader, until ctx ends.
+// Run drives the coordinator whenever this node is the leader. It returns when ctx ends.
 func (l *Leadership) Run(ctx context.Context) {
 	changes, stop := l.store.LeaderChanges()
 	defer stop()
@@ -192,8 +193,8 @@ func (l *Leadership) Run(ctx context.Context) {
 	}
 }
 
-// lead is one leadership. The driver begins only when everything that earlier
-// leaders committed is applied here.
+// `lead` runs the driver for one term as leader. The driver starts only after this node has applied everything that earlier leaders
+// committed.
 func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	term := l.store.Term()
 	if err := l.store.Barrier(ctx); err != nil || l.store.Term() != term {
@@ -210,7 +211,7 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 		time.Sleep(time.Until(next))
 		began := time.Now()
 		cmds, pause := l.step()
-		// A single step that had to wait for a processor says nothing about the number of jobs.
+		// A single slow step may only have waited for a CPU, so its duration says nothing about the number of jobs.
 		took := time.Since(began)
 		next, last = began.Add(min(stepShare*min(took, last), stepPause)), took
 		if len(cmds) > 0 {
@@ -270,16 +271,16 @@ func (l *Leadership) step() (cmds []*internalv1.Command, pause time.Duration) {
 	return cmds, pause
 }
 
-// maxTogether bounds how many commands wait for the log at a time, so that the commands of clients keep their room in the queue in
-// front of the log (raftstore.Config.MaxPending).
+// maxTogether limits how many coordinator commands wait for the log at once. This leaves room for client commands in the log's
+// queue (raftstore.Config.MaxPending).
 const maxTogether = 1024
 
-// propose proposes the commands of one step together, in order, and waits for their results. It returns how many the machine
-// accepted, and false if this leadership has ended.
+// propose proposes the commands of one step together, in order, and waits for their results. It returns how many commands the state
+// machine accepted, and false if this leadership has ended.
 //
-// No command of a step depends on another: all derive from the same state, and the machine validates each by itself (DESIGN.md,
-// "The leader's commands"). A refused command was overtaken by another entry or found no room, and the next step sees the new
-// state.
+// No command of a step depends on another: all derive from the same state, and the state machine validates each by itself
+// (DESIGN.md, "The leader's commands"). A refused command was overtaken by another entry or found no room, and the next step sees
+// the new state.
 func (l *Leadership) propose(ctx context.Context, cmds []*internalv1.Command) (applied int, ok bool) {
 	for together := range slices.Chunk(cmds, maxTogether) {
 		pending := make([]raftstore.Pending, len(together))
@@ -306,12 +307,12 @@ func (l *Leadership) propose(ctx context.Context, cmds []*internalv1.Command) (a
 	return applied, true
 }
 
-// outcome waits for the result of a command, and reports whether the machine accepted it. An error means that this leadership has
-// ended.
+// outcome waits for the result of a command, and reports whether the state machine accepted it. An error means that this leadership
+// has ended.
 func (l *Leadership) outcome(ctx context.Context, c *internalv1.Command, p raftstore.Pending) (bool, error) {
 	r, _, err := p.Wait(ctx)
 	if errors.Is(err, raftstore.ErrOverloaded) || errors.Is(err, raftstore.ErrCommandTooLarge) {
-		// The leadership continues, and with it the driver's timers.
+		// This node still leads, so the driver keeps its timers.
 		l.log.Warn("a coordinator command was not committed", "err", err)
 		return false, nil
 	}
@@ -329,7 +330,7 @@ func (l *Leadership) outcome(ctx context.Context, c *internalv1.Command, p rafts
 	return true, nil
 }
 
-// tell logs the events that users look for afterwards: which subtasks and nodes were declared lost, and why.
+// `tell` logs the events that users look for afterwards: which subtasks and nodes were declared lost, and why.
 func (l *Leadership) tell(c *internalv1.Command) {
 	switch {
 	case c.GetLoseSubtask() != nil:

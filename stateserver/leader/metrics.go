@@ -2,7 +2,7 @@ package leader
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// exportMetrics holds the exporter's metrics, which count only on the leader.
+// exportMetrics holds the exporter's metrics. They change only on the leader.
 type exportMetrics struct {
 	seconds  *prometheus.HistogramVec
 	failures *prometheus.CounterVec

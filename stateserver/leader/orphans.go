@@ -22,11 +22,11 @@ const (
 	collectEnded = time.Hour
 )
 
-// orphanBatch is how many files are asked about at a time.
+// orphanBatch is how many files are checked for being orphans at a time.
 const orphanBatch = 1024
 
-// collect deletes the files of a job that no checkpoint names or will name (rules C9 and C10). They come from cancelled uploads, or
-// from uploads that finished after a deletion. The minimum age only spares uploads that are about to fail.
+// collect deletes the files of a job that no checkpoint names or will name (rules C9 and C10). Such files come from cancelled
+// uploads, or from uploads that finished after a deletion. The minimum age only spares uploads that are about to fail.
 func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.JobDirectory) error {
 	age := time.Duration(d.TimeoutMs) * time.Millisecond
 	t.again = min(max(age/2, collectLeast), collectMost)
@@ -96,9 +96,9 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 	return jobfiles.DeleteProbes(ctx, dir, x.node.Now())
 }
 
-// unfinishedBefore returns the time before which an unfinished file of a running job counts as abandoned. The parameter before is
-// that time by this node's clock, which may be ahead and would then delete active uploads. The newest file gives a lower bound on
-// the storage's own clock.
+// unfinishedBefore returns the time before which an unfinished file of a running job counts as abandoned. `before` is that time
+// according to this node's clock. If that clock is ahead, relying on it alone would delete active uploads. The newest file gives a
+// lower bound on the storage's own clock.
 func unfinishedBefore(before, newest time.Time, age time.Duration) time.Time {
 	if there := newest.Add(-age); there.Before(before) {
 		return there
@@ -106,7 +106,7 @@ func unfinishedBefore(before, newest time.Time, age time.Duration) time.Time {
 	return before
 }
 
-// namedByKept returns the files that the manifests of an ended job's retained checkpoints name. Unless all manifests can be read,
+// namedByKept returns the files listed in the manifests of an ended job's retained checkpoints. If any manifest cannot be read,
 // none of the job's files counts as an orphan.
 func namedByKept(ctx context.Context, s storage.Storage, d coordinator.JobDirectory) (map[string]bool, error) {
 	named := map[string]bool{}

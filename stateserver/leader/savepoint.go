@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// exportPatience is how long a savepoint is retried while the storage does not answer, before it fails. A checkpoint's own
-	// export is retried forever.
+	// exportPatience is how long a savepoint is retried while the storage does not respond. After that, the savepoint fails. A
+	// checkpoint's own export is retried forever.
 	exportPatience = 30 * time.Second
 	// tidyTime is the timeout for deleting the leftovers of a savepoint.
 	tidyTime = 10 * time.Second
-	// tidyTerms is how many earlier terms a leader checks for incomplete copies of a savepoint that it writes.
+	// tidyTerms is how many earlier terms a leader searches for incomplete copies when it writes a savepoint.
 	tidyTerms = 8
 )
 
-// exportSavepoint writes a savepoint and records it. It then deletes leftovers for as long as this node leads. The context lead
+// exportSavepoint writes a savepoint and records it. It then deletes leftovers for as long as this node leads. The context `lead`
 // outlasts ctx, which ends when the savepoint is recorded.
 func (x *Exporter) exportSavepoint(ctx, lead context.Context, t *exportTask, e coordinator.Export, snap *coordinator.Snapshot) error {
 	defer x.tidySavepoint(lead, snap, x.inherited[exportKey(e)])
@@ -49,7 +49,7 @@ func (x *Exporter) openSavepoint(ctx context.Context, snap *coordinator.Snapshot
 	}, err
 }
 
-// writeSavepoint writes a savepoint into a directory of this leader's own.
+// writeSavepoint writes a savepoint into a directory that only this leader uses.
 func (x *Exporter) writeSavepoint(ctx context.Context, snap *coordinator.Snapshot) (url string, err error) {
 	sp, err := x.openSavepoint(ctx, snap)
 	if err != nil {
@@ -59,8 +59,9 @@ func (x *Exporter) writeSavepoint(ctx context.Context, snap *coordinator.Snapsho
 	return sp.Write(ctx, x.source(snap))
 }
 
-// tidySavepoint deletes the leftovers of a savepoint once the log has its result. These are the copies that earlier leaders began,
-// and this leader's own copy if the savepoint failed or another leader's was recorded. A node that no longer leads deletes nothing.
+// tidySavepoint deletes the leftovers of a savepoint once the log has recorded the savepoint's result. The leftovers are the copies
+// that earlier leaders began, and this leader's own copy if the savepoint failed or another leader's copy was recorded. A node that
+// no longer leads deletes nothing.
 func (x *Exporter) tidySavepoint(lead context.Context, snap *coordinator.Snapshot, inherited bool) {
 	var o snapshots.Outcome
 	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -84,7 +85,7 @@ func (x *Exporter) tidySavepoint(lead context.Context, snap *coordinator.Snapsho
 	}
 }
 
-// deleteCut deletes what the hosts of a job without checkpoints wrote for a savepoint alone.
+// deleteCut deletes the files that hosts wrote solely for a savepoint, in a job that takes no checkpoints.
 func deleteCut(ctx context.Context, base storage.Storage, snap *coordinator.Snapshot) error {
 	if snap.Spec.Checkpoint.GetDirectory() != "" || len(coordinator.WrittenFiles(snap.Checkpoint)) == 0 {
 		return nil

@@ -6,7 +6,7 @@ import "time"
 // monotonic clock. Setting the wall clock therefore affects no decision based on these times (restart delays, failure rates), and
 // time never runs backwards.
 //
-// The price is that displayed times are as wrong as the wall clock was at the start.
+// The drawback is that any error in the wall clock at startup remains in the displayed times.
 type steadyClock struct {
 	wall  time.Time
 	since time.Time // with a monotonic reading
@@ -19,5 +19,5 @@ func newSteadyClock(wall func() time.Time) steadyClock {
 	return steadyClock{wall: wall().Round(0), since: time.Now()}
 }
 
-// now returns the current time, which is comparable only with other times of the same clock.
+// `now` returns the current time, which is comparable only with other times of the same clock.
 func (c steadyClock) now() time.Time { return c.wall.Add(time.Since(c.since)) }

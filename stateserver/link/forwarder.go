@@ -31,10 +31,10 @@ type proposal struct {
 	id      uint64
 	command []byte
 	done    func(Answer)
-	stop    func() bool // ends the watch on its context
-	// The field sent is set once the proposal has been sent at all.
+	stop    func() bool // stops watching the proposal's context
+	// `sent` is set once the proposal has been sent at least once.
 	sent bool
-	// sentOn is the link on which the proposal was last sent, or nil if it must be sent.
+	// sentOn is the link on which the proposal was last sent, or nil if the proposal still needs sending.
 	sentOn link
 }
 
@@ -42,28 +42,28 @@ type proposal struct {
 // forwarder.settle.
 type link interface {
 	send(id uint64, command []byte) error
-	// broken is closed when the link will deliver no more answers.
+	// `broken` returns a channel that is closed when the link will deliver no more answers.
 	broken() <-chan struct{}
 	close()
 }
 
 // forwarder sends commands to the current leader until each is answered. Proposals keep their order: after a change of leader, all
-// open ones are resent, oldest first. The log deduplicates every command by seq, token, id or content, so sending one twice does no
-// harm.
+// unanswered ones are resent, oldest first. The log deduplicates every command by seq, token, id or content, so sending one twice
+// does no harm.
 type forwarder struct {
-	// The function open creates a link to the leader, or returns nil while there is no leader.
+	// `open` creates a link to the leader, or returns nil while there is no leader.
 	open func(settle func(id uint64, a Answer)) (leader string, l link)
-	// leader names the current leader, empty if unknown.
+	// `leader` returns the ID of the current leader, or "" if it is unknown.
 	leader func() string
-	// The channel changes receives a value when the leader changes.
+	// The channel `changes` receives a value when the leader changes.
 	changes <-chan struct{}
-	// resent counts the proposals that are resent. It may be nil.
+	// `resent` counts the proposals that are resent. It may be nil.
 	resent prometheus.Counter
 
 	mu    sync.Mutex
 	next  uint64
 	order *list.List // of *proposal
-	// The field unsent is the first element of the list order that may need sending, or nil.
+	// `unsent` is the first element of `order` that may need sending, or nil.
 	unsent *list.Element
 	byID   map[uint64]*list.Element
 	wakeup chan struct{}
@@ -76,8 +76,8 @@ func newForwarder(leader func() string, changes <-chan struct{}, open func(settl
 	}
 }
 
-// submit queues a marshalled command. The function done is called once, from any goroutine, with the log's answer. If ctx ends
-// first, it gets an error that says that the outcome is unknown.
+// submit queues a marshalled command. The function `done` is called once, from any goroutine, with the log's answer. If ctx ends
+// first, `done` receives an error saying that the outcome is unknown.
 func (f *forwarder) submit(ctx context.Context, command []byte, done func(Answer)) {
 	f.submitUpTo(ctx, raftstore.MaxPayload, command, done)
 }
@@ -105,7 +105,7 @@ func (f *forwarder) submitUpTo(ctx context.Context, limit int, command []byte, d
 func (f *forwarder) begin(ctx context.Context, c *internalv1.Command) (wait func() (*internalv1.CommandResult, uint64, *holdfastv1.Error)) {
 	limit := raftstore.MaxPayload
 	if c.GetSubmitJob().GetRestore() != nil {
-		limit = raftstore.MaxRarePayload // it names all output that is not published
+		limit = raftstore.MaxRarePayload // this command lists all unpublished output
 	}
 	got := make(chan Answer, 1)
 	if b, err := proto.Marshal(c); err != nil {
@@ -136,7 +136,8 @@ func (f *forwarder) wake() {
 	}
 }
 
-// settle handles an answer. An answer that says "not applied, send again" requeues the proposal; any other ends it.
+// settle handles an answer. An answer that says "not applied, send again" requeues the proposal; any other answer completes the
+// proposal.
 func (f *forwarder) settle(id uint64, a Answer) {
 	f.mu.Lock()
 	e := f.byID[id]
@@ -161,7 +162,7 @@ func (f *forwarder) settle(id uint64, a Answer) {
 	p.done(a)
 }
 
-// The function again reports whether an answer means that the proposal must be sent again.
+// `again` reports whether an answer means that the proposal must be sent again.
 func again(a Answer) bool {
 	if a.Err == nil {
 		return a.Result.GetError().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SEQ_GAP
@@ -196,11 +197,11 @@ func (f *forwarder) run(ctx context.Context) {
 	}
 }
 
-// serve sends the open proposals on one link, until it breaks or another node leads.
+// serve sends the unanswered proposals on l, until the link breaks or another node leads.
 func (f *forwarder) serve(ctx context.Context, leader string, l link) {
 	ctx, cancel := context.WithCancel(ctx)
 	var cutter sync.WaitGroup
-	defer cutter.Wait() // so that it cannot consume a leader change meant for the next link
+	defer cutter.Wait() // so that the cutter cannot consume a leader change meant for the next link
 	defer cancel()
 	cutter.Go(func() {
 		defer cancel()
@@ -217,8 +218,8 @@ func (f *forwarder) serve(ctx context.Context, leader string, l link) {
 	}
 }
 
-// cut closes a link when another node leads. A leader that is stopped or cut off
-// reads nothing, so a send to it may wait for ever; only this ends it.
+// cut closes a link when another node leads. A leader that is stopped or cut off reads nothing, so a send to that leader may block
+// forever. Only closing the link unblocks the send.
 func (f *forwarder) cut(ctx context.Context, leader string, l link) {
 	for f.leader() == leader {
 		select {
@@ -252,7 +253,7 @@ func (f *forwarder) sendOpen(l link) error {
 	return nil
 }
 
-// unsend marks all open proposals as not in flight.
+// unsend marks all unanswered proposals as not in flight.
 func (f *forwarder) unsend() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -262,7 +263,7 @@ func (f *forwarder) unsend() {
 	f.unsent = f.order.Front()
 }
 
-// pause waits for a change of the leader, a short while at most.
+// pause waits briefly, and returns early if the leader changes.
 func (f *forwarder) pause(ctx context.Context) {
 	t := time.NewTimer(retryDelay)
 	defer t.Stop()

@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// agentTimeout is the timeout of a membership change for an agent, which does not wait for the agent to catch up.
+// agentTimeout is the timeout for adding or removing an agent. Such a change does not wait for the agent to catch up.
 const agentTimeout = 10 * time.Second
 
-// Join asks the member at a peer address to take this agent into its cluster.
+// Join asks the member at the given peer address to add this agent to the cluster.
 func (n *Node) Join(ctx context.Context, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()

@@ -15,11 +15,11 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// maxUnanswered bounds the commands of one node that the leader has accepted
-// and not answered. Beyond it the stream's own flow control holds them back.
+// maxUnanswered limits how many commands from one node the leader may have accepted but not yet answered. Beyond that limit, the
+// stream's flow control holds further commands back.
 const maxUnanswered = 1024
 
-// localLink proposes on this node, which leads.
+// localLink submits proposals directly to the log. It is used while this node leads.
 type localLink struct {
 	store  *raftstore.Store
 	ctx    context.Context
@@ -30,9 +30,9 @@ type localLink struct {
 type waiting struct {
 	id uint64
 	p  raftstore.Pending
-	// refused is why the command was not submitted.
+	// `refused` is the reason why the command was not submitted.
 	refused *holdfastv1.Error
-	// ack is set if the command is a subtask's part of a checkpoint.
+	// `ack` is set if the command is a subtask's part of a checkpoint.
 	ack bool
 }
 
@@ -79,7 +79,7 @@ func waitAnswer(ctx context.Context, p raftstore.Pending) Answer {
 	return Answer{Result: r, Index: index}
 }
 
-// remoteLink proposes through another node, which leads.
+// remoteLink sends proposals to the leader when the leader is another node.
 type remoteLink struct {
 	stream internalv1.PeerService_ProposeClient
 	cancel context.CancelFunc

@@ -19,11 +19,11 @@ import (
 
 // Config holds the settings and dependencies of a Node.
 type Config struct {
-	// Clock is the wall clock, which is read once. Nil means time.Now.
+	// Clock supplies the wall-clock time. It is called only once, at startup. Nil means time.Now.
 	Clock func() time.Time
 	// Resent counts proposals that are sent again.
 	Resent prometheus.Counter
-	// Refused is called for each proposal that this node answers as the leader, with the log's refusal, or nil if the command was
+	// Refused is called for each proposal that this node answers as the leader. `e` is the log's refusal, or nil if the command was
 	// accepted.
 	Refused func(e *holdfastv1.Error)
 }
@@ -42,7 +42,7 @@ type Node struct {
 	wg      sync.WaitGroup
 }
 
-// NewNode makes a node that serves until ctx ends.
+// NewNode creates a node that serves until ctx ends.
 func NewNode(ctx context.Context, store *raftstore.Store, cfg Config) *Node {
 	n := &Node{Store: store, peers: newPeers(store.DialPeer), records: newPeers(store.DialPeer), clock: newSteadyClock(cfg.Clock), refused: cfg.Refused, ctx: ctx}
 	store.ShowAt(n.Now)
@@ -79,10 +79,10 @@ func (n *Node) ForgetStrangers() {
 	}
 }
 
-// Context ends when the node stops serving.
+// Context returns a context that ends when the node stops serving.
 func (n *Node) Context() context.Context { return n.ctx }
 
-// Go runs f. Close waits for it.
+// Go runs f in a goroutine. Close waits for f to return.
 func (n *Node) Go(f func()) {
 	n.wg.Add(1)
 	go func() {
@@ -91,17 +91,18 @@ func (n *Node) Go(f func()) {
 	}()
 }
 
-// Close closes the connections to other nodes and waits for every goroutine that Go started. It leaves the store open for its owner to close.
+// Close closes the connections to other nodes and waits for every goroutine that [Node.Go] started. It leaves the store open for
+// its owner to close.
 func (n *Node) Close() {
 	n.peers.close()
 	n.records.close()
 	n.wg.Wait()
 }
 
-// Now returns the time of this node, as it is written into the log.
+// Now returns this node's current time, from the clock that is used for log entries.
 func (n *Node) Now() time.Time { return n.clock.now() }
 
-// LeaderID names the leader, empty if unknown.
+// LeaderID returns the ID of the leader, or "" if it is unknown.
 func (n *Node) LeaderID() string {
 	id, _, ok := n.Leader()
 	if !ok {
@@ -110,7 +111,7 @@ func (n *Node) LeaderID() string {
 	return id
 }
 
-// Peer returns a client of another node. It connects when it is used.
+// Peer returns a client for another node. The client connects on first use.
 func (n *Node) Peer(id string) (internalv1.PeerServiceClient, error) {
 	conn, err := n.peers.conn(id)
 	if err != nil {
@@ -119,8 +120,8 @@ func (n *Node) Peer(id string) (internalv1.PeerServiceClient, error) {
 	return internalv1.NewPeerServiceClient(conn), nil
 }
 
-// RecordsConn returns a connection to another node that carries only records between subtasks, so that proposals and log reads never queue
-// behind them. It connects on first use.
+// RecordsConn returns a connection to another node. The connection carries only records between subtasks, so that proposals and log
+// reads never queue behind them. It connects on first use.
 func (n *Node) RecordsConn(id string) (grpc.ClientConnInterface, error) { return n.records.conn(id) }
 
 // Do proposes a command and waits for its answer.
@@ -133,8 +134,8 @@ func (n *Node) Begin(ctx context.Context, c *internalv1.Command) (wait func() (*
 	return n.fwd.begin(ctx, c)
 }
 
-// Submit queues a marshalled command after this node's earlier proposals. The function done is called once, from any goroutine,
-// with the log's answer. If ctx ends first, it gets an error that says that the outcome is unknown.
+// Submit queues a marshalled command after this node's earlier proposals. The function `done` is called once, from any goroutine,
+// with the log's answer. If ctx ends first, `done` receives an error saying that the outcome is unknown.
 func (n *Node) Submit(ctx context.Context, command []byte, done func(Answer)) {
 	n.fwd.submit(ctx, command, done)
 }
@@ -165,7 +166,7 @@ func (n *Node) openLink(settle func(uint64, Answer)) (string, link) {
 	return leader, l
 }
 
-// RandomID is 32 random hexadecimal digits.
+// RandomID returns 32 random hexadecimal digits.
 func RandomID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails
@@ -175,7 +176,7 @@ func RandomID() string {
 // Jitter returns a random factor in [-1, 1) by which a restart strategy spreads restarts.
 func Jitter() float64 { return 2*mathrand.Float64() - 1 }
 
-// NotMember returns the answer of a node that belongs to no cluster; nil for a member.
+// NotMember returns the error with which a node outside any cluster answers calls. It returns nil if this node is a member.
 func (n *Node) NotMember() *holdfastv1.Error {
 	e := &holdfastv1.Error{Reason: holdfastv1.ErrorReason_ERROR_REASON_NOT_A_MEMBER, Outcome: holdfastv1.Outcome_OUTCOME_NOT_APPLIED}
 	switch n.Membership() {
@@ -200,10 +201,10 @@ const (
 	// WindowBytes is how far a gRPC stream may be ahead of its reader. Without a fixed window, gRPC pings after a message to estimate one, which
 	// doubles the packets on quiet streams.
 	WindowBytes = 4 << 20
-	// WriteBytes is the most that one system call sends. With gRPC's 32 KiB a batch of records wakes its reader many times. A connection
-	// has such a buffer only while it writes.
+	// WriteBytes is the most that one system call sends. With gRPC's default of 32 KiB, a batch of records wakes its reader many
+	// times. A connection has such a buffer only while it writes.
 	WriteBytes = 256 << 10
-	// OpOverheadBytes is the size that an operation counts in addition to its key and value.
+	// OpOverheadBytes is the number of bytes counted for each operation in addition to its key and value.
 	OpOverheadBytes = 6
 	// CommandOverheadBytes is the room that a command needs in addition to the client's part.
 	CommandOverheadBytes = 1 << 10

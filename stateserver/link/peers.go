@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/grpccodec"
 )
 
-// peers keeps one gRPC connection to each other node, over the peer port. The
-// port's handshake has checked cluster and node before gRPC speaks.
+// peers keeps one gRPC connection to each other node, over the peer port. The port's handshake verifies the cluster and the node
+// before any gRPC traffic flows.
 type peers struct {
 	dial func(ctx context.Context, nodeID string) (net.Conn, error)
 
@@ -27,9 +27,9 @@ func newPeers(dial func(context.Context, string) (net.Conn, error)) *peers {
 	return &peers{dial: dial, conns: map[string]*grpc.ClientConn{}}
 }
 
-// conn returns the connection to a node; it connects when it is used. The backoff is short, since a node that comes back may lead
-// at once. ClientConn.ResetConnectBackoff is not an option, because it walks a map that other goroutines change, which can end the
-// process (grpc-go pull request 9155).
+// conn returns the connection to a node, which is established on first use. The backoff is short, since a node that comes back may
+// lead at once. ClientConn.ResetConnectBackoff is not an option, because it walks a map that other goroutines change, which can
+// crash the process (grpc-go pull request 9155).
 func (p *peers) conn(nodeID string) (*grpc.ClientConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +56,7 @@ func (p *peers) conn(nodeID string) (*grpc.ClientConn, error) {
 	return c, nil
 }
 
-// forget closes the connections to nodes that are not listed, because a gRPC client never closes one by itself.
+// forget closes the connections to nodes that are not in `listed`, because a gRPC client never closes one by itself.
 func (p *peers) forget(listed map[string]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -28,16 +28,15 @@ const tryTimeout = 2 * time.Second
 // commitTimeout is the timeout of a request that changes the log.
 const commitTimeout = 10 * time.Second
 
-// memberTimeout bounds a change of the members: a new node may have to load a
-// large snapshot first.
+// memberTimeout is the timeout of a membership change. It is long because a new node may have to load a large snapshot first.
 const memberTimeout = 10 * time.Minute
 
 // deadlineReserve is the part of a caller's deadline that is held back, so that the caller gets NO_LEADER instead of a bare
 // timeout.
 const deadlineReserve = 100 * time.Millisecond
 
-// leaderMethods lists the calls that only the leader answers, each with its timeout for one leader. All are safe to resend, because
-// changes have a request id or are deduplicated by content.
+// leaderMethods lists the calls that only the leader answers, each with the timeout for a single try. All are safe to resend,
+// because changes have a request id or are deduplicated by content.
 var leaderMethods = map[string]time.Duration{
 	holdfastv1.JobService_List_FullMethodName:               tryTimeout,
 	holdfastv1.JobService_ReadHistory_FullMethodName:        tryTimeout,
@@ -97,8 +96,8 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	}
 }
 
-// done returns the answer to a call, given how many times the call was tried before. If a member to be removed is already gone, an
-// earlier try removed it and its answer was lost.
+// `done` returns the answer to a call, given how many times the call was tried before. If a member to be removed is already gone,
+// an earlier try removed it and its answer was lost.
 func done(attempt int, req, out any, err error) (any, error) {
 	r, removes := req.(*holdfastv1.RemoveNodeRequest)
 	if removes && attempt > 0 && status.Code(err) == codes.NotFound {
@@ -126,8 +125,8 @@ func (n *Node) askOnce(ctx context.Context, method string, in, out proto.Message
 	return err
 }
 
-// whileLeads calls cancel shortly after another node has taken over. A paused or cut-off leader never answers, whereas one that has
-// handed over still does. The returned function ends the watch.
+// whileLeads calls `cancel` shortly after another node has taken over. A paused or cut-off leader never answers, whereas one that
+// has handed over still does. The returned function ends the watch.
 func (n *Node) whileLeads(leader string, cancel func()) (stop func()) {
 	done := make(chan struct{})
 	go func() {
@@ -169,7 +168,7 @@ func (n *Node) AwaitLeader(ctx context.Context, attempt int) error {
 	}
 }
 
-// newResponse makes the empty response of a method, from its descriptor.
+// newResponse creates an empty response message for a method, using the method's descriptor.
 func newResponse(fullMethod string) (proto.Message, error) {
 	name := strings.ReplaceAll(strings.TrimPrefix(fullMethod, "/"), "/", ".")
 	d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(name))
@@ -187,7 +186,7 @@ func newResponse(fullMethod string) (proto.Message, error) {
 	return t.New().Interface(), nil
 }
 
-// ReadIndexOf asks one node, which must lead, for its read index.
+// ReadIndexOf asks the given node for its read index. That node must be the leader.
 func (n *Node) ReadIndexOf(ctx context.Context, id string) (*internalv1.ReadIndexResponse, error) {
 	conn, err := n.peers.conn(id)
 	if err != nil {
@@ -198,7 +197,7 @@ func (n *Node) ReadIndexOf(ctx context.Context, id string) (*internalv1.ReadInde
 	return internalv1.NewPeerServiceClient(conn).ReadIndex(ctx, &internalv1.ReadIndexRequest{NodeId: n.ID()})
 }
 
-// ReadIndex finds out how far the log is committed now.
+// ReadIndex returns the current commit index of the log.
 func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	for attempt := 0; ; attempt++ {
 		switch leader := n.LeaderID(); leader {
@@ -227,8 +226,8 @@ func WithReserve(ctx context.Context, limit time.Duration) (context.Context, con
 	return context.WithTimeout(ctx, limit)
 }
 
-// AskLeader sends a request to the current leader, and retries until a leader answers. If this node leads, it calls the function
-// here instead.
+// AskLeader sends a request to the current leader, and retries until a leader answers. If this node leads, AskLeader calls the
+// `here` handler instead.
 func (n *Node) AskLeader(ctx context.Context, method string, in proto.Message, here grpc.UnaryHandler) (any, error) {
 	return n.ToLeader(true)(ctx, in, &grpc.UnaryServerInfo{FullMethod: method}, here)
 }

@@ -40,13 +40,13 @@ type Attempt struct {
 
 	log   *slog.Logger
 	spool *spool.Spool
-	ctx   context.Context // ends when the stream no longer has the attempt
+	ctx   context.Context // ends when the stream no longer runs the attempt
 	ended chan struct{}   // the goroutine is done
-	// These fields belong to the goroutine. The field written is the newest output_seq in the spool, and the field told is the
-	// output_seq of the newest SinkAck. The field broken is set once the attempt has failed.
+	// These fields belong to the attempt's goroutine. `written` is the newest output_seq in the spool, and `told` is the output_seq
+	// of the newest SinkAck. `broken` is set once the attempt has failed.
 	written, told uint64
 	broken        bool
-	// cut is the newest checkpoint that was cut, and cutTime is the data time at that cut.
+	// `cut` is the newest checkpoint that was cut, and cutTime is the data time at that cut.
 	cut     uint64
 	cutTime *int64
 
@@ -57,12 +57,13 @@ type Attempt struct {
 
 	mu      sync.Mutex
 	tasks   []func()
-	waiting int // bytes of the batches in tasks
+	waiting int // total size of the batches in `tasks`
 	wake    chan struct{}
-	room    chan struct{} // signalled when the field waiting decreases
+	room    chan struct{} // signalled when the field `waiting` decreases
 }
 
-// Begin starts the output of an attempt with an empty spool, and runs it until ctx ends. The caller sets the exported fields of o.
+// Begin starts the output of an attempt with an empty spool, and processes that output until ctx ends. The caller sets the exported
+// fields of o.
 func (p *Spools) Begin(ctx context.Context, o *Attempt) {
 	o.spools, o.log = p, p.log.With("job", o.JobID, "subtask", o.Subtask, "token", o.Token)
 	o.spool = o.newSpool()
@@ -77,7 +78,7 @@ func (o *Attempt) newSpool() *spool.Spool {
 	return spool.New(filepath.Join(o.spools.dir, fmt.Sprintf("%d-%d", o.Subtask, o.Token)), len(o.Sinks))
 }
 
-// run does tasks until the stream no longer has the attempt, and removes the spool.
+// run executes the queued tasks until the stream no longer runs the attempt. It then removes the spool.
 func (o *Attempt) run() {
 	defer close(o.ended)
 	defer o.spools.remove(o)
@@ -115,7 +116,7 @@ func (o *Attempt) take() []func() {
 	return tasks
 }
 
-// submit queues a task. The parameter bytes is the size of the output that the task holds until it has run.
+// submit queues a task. `bytes` is the size of the output that the task holds until it has run.
 func (o *Attempt) submit(bytes int, do func()) {
 	o.mu.Lock()
 	o.waiting += bytes
@@ -179,7 +180,8 @@ func (o *Attempt) Append(seq uint64, sink, bytes int, b *holdfastv1.OutputBatch)
 	})
 }
 
-// Cut notes that all output so far belongs to a checkpoint. dataTime is how far the output is complete; nil if the subtask has no event time.
+// Cut records that all output so far belongs to the given checkpoint. dataTime is the data time up to which the output is complete,
+// or nil if the subtask has no event time.
 func (o *Attempt) Cut(checkpoint uint64, dataTime *int64) {
 	o.submit(0, func() {
 		o.cut, o.cutTime = checkpoint, dataTime
@@ -211,8 +213,8 @@ func (o *Attempt) measure() { o.size.Store(o.spool.Size()) }
 func (o *Attempt) answer() {
 	size, limit, held := o.spool.Size(), o.spools.limit, false
 	if b := o.bounds(); !b.Files {
-		// A unit that does not fit into the log could never be acked; and while the log is
-		// full of units, only publishing them makes room.
+		// A unit that does not fit into the log could never be acked. While the log is full of units, only publishing them frees
+		// space.
 		limit, held = min(limit, int64(b.Inline)/4), b.Full
 	}
 	if full := size > limit/2; o.full.Swap(full) != full {
@@ -237,7 +239,7 @@ func spoolError(err error) *holdfastv1.Error {
 		"the host cannot keep the output of the attempt: "+err.Error()+"; look at the disk of state.directory")
 }
 
-// bounds returns the limits on the output that the subtask may put into the log.
+// `bounds` returns the limits on the output that the subtask may put into the log.
 func (o *Attempt) bounds() (b coordinator.OutputBounds) {
 	o.spools.node.Read(func(view *coordinator.View, _ *keyed.Store) { b = view.OutputBoundsOf(o.Subtask) })
 	return b

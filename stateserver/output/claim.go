@@ -10,8 +10,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 )
 
-// Claim moves the sinks of a program's function to this node, which has a stream of that program, until ctx ends (rule K17). It may
-// take a sink once while no output waits. Otherwise it takes a sink only from a publisher that has no stream.
+// Claim moves the sinks that call a program's function to this node, which has a stream to that program. It runs until ctx ends
+// (rule K17). When it first sees a sink, it takes the sink if no output is waiting. Otherwise it takes a sink only from a publisher
+// that has no stream.
 func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
 	changes, stop := p.node.Watch("")
 	defer stop()
@@ -22,7 +23,7 @@ func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
 		p.node.Read(func(view *coordinator.View, _ *keyed.Store) { sinks = view.ProgramSinks(jobName, operatorUID) })
 		for _, d := range sinks {
 			if d.Token == 0 {
-				continue // the leader assigns it first, and sets its limit
+				continue // the leader must first assign the sink and set its limit
 			}
 			if d.Problem.GetMetadata()[program.NoProgram] != "" || !seen[d.SinkID] && len(d.Units) == 0 && d.NodeID != p.node.ID() {
 				p.assignHere(ctx, d)

@@ -23,13 +23,14 @@ import (
 const (
 	// packEntries is how many entries must wait before any are packed.
 	packEntries = 32
-	// packBytes bounds a pack. An entry above half of that is not worth copying.
+	// packBytes limits the size of a pack. An entry larger than half of this limit is not worth copying.
 	packBytes = 64 << 20
 	// indexEntryBytes is roughly what a unit adds to a pack's index.
 	indexEntryBytes = 100
 )
 
-// packAll packs the sink's waiting output as it piles up, until ctx ends (rule K6). It runs beside the publisher, which may be stuck.
+// packAll packs the sink's waiting output as it piles up, until ctx ends (rule K6). It runs independently of the publisher, which
+// may be stuck.
 func (w *publication) packAll(ctx context.Context) {
 	pause := backoff.New(time.Second, publishPause)
 	for ctx.Err() == nil {
@@ -65,13 +66,13 @@ func choosePack(entries []*holdfastv1.OutputUnit) []*holdfastv1.OutputUnit {
 	return nil
 }
 
-// joinsPack reports whether an entry goes into one pack with the entries that follow it, given their total size. A pack is copied
-// again only into a pack that is at least half as large again, so each byte is copied a logarithmic number of times.
+// joinsPack reports whether the entry u should be packed with the entries that follow it, whose total size is `size`. A pack is
+// copied again only into a pack at least 1.5 times as large, so each byte is copied a logarithmic number of times.
 func joinsPack(u *holdfastv1.OutputUnit, size uint64) bool {
 	return u.Size <= packBytes/2 && size+u.Size <= packBytes && (u.Pack == nil || u.Size <= 2*size)
 }
 
-// pack copies entries into one file, and proposes it. A pack that the log refuses is collected as an orphan.
+// pack copies entries into one file, and proposes that pack to the log. A pack that the log refuses is collected as an orphan.
 func (w *publication) pack(ctx context.Context, entries []*holdfastv1.OutputUnit) error {
 	from, first, last := &unitStore{p: w.p, job: w.key.job, sink: w.key.sink}, entries[0], entries[len(entries)-1]
 	_, base, err := from.entry(last.CheckpointId)

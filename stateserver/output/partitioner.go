@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// partitionerProperty names how a sink chooses partitions.
+// partitionerProperty is the name of the property that selects how a sink chooses partitions.
 const partitionerProperty = "partitioner"
 
 // SinksOf finds the sink of an operator in an earlier specification, and returns nil if the operator had none.
@@ -29,13 +29,13 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 	}
 }
 
-// SettlePartitioners writes a partitioner into each sink of a specification whose program sets none. A sink keeps the partitioner
-// that it has in the first earlier specification that has the sink, and a new sink gets Kafka's default. The flag takes is set if
-// the client follows this setting. The warnings name the sinks that keep a partitioner other than the default.
+// SettlePartitioners writes a partitioner into each sink of a specification whose program sets none. A sink keeps its partitioner
+// from the first specification in `before` that contains the sink. A new sink gets Kafka's default. `takes` is true if the client
+// honors this setting. The warnings name the sinks that keep a partitioner other than the default.
 //
 // Jobs of earlier releases lack this property: their clients used librdkafka's default, and their hosts used Kafka's default for
-// EXACTLY_ONCE. The property stays absent where that gives the same partitioner, so that the processes of such a job can still join
-// it.
+// EXACTLY_ONCE. The property stays absent where omitting it gives the same partitioner, so that the processes of such a job can
+// still join it.
 func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf) (warnings []string) {
 	for _, o := range spec.Operators {
 		k := o.Sink

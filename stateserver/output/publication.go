@@ -27,12 +27,12 @@ type publication struct {
 	spec   *holdfastv1.SinkSpec
 	log    *slog.Logger
 	cancel context.CancelFunc
-	// troubled is set if the last thing recorded was a problem.
+	// `troubled` is set if the most recent report recorded a problem.
 	troubled atomic.Bool
 
-	// These belong to the publisher's goroutine.
+	// These fields belong to the publisher's goroutine.
 	units *unitStore
-	// readers is a semaphore that limits how many units are read at once for the same target.
+	// `readers` is a semaphore that limits how many units are read at once for the same target.
 	readers           chan struct{}
 	rejected, dropped uint64
 
@@ -49,7 +49,7 @@ type sequenceMark struct {
 	opened, hasResolved, problem, urgent bool
 }
 
-// saw updates the publication from the current state of the log.
+// `saw` updates the publication from the current state of the log.
 func (w *publication) saw(d coordinator.Publication) {
 	m := sequenceMark{published: d.Published, units: len(d.Units), opened: d.Opened, problem: d.Problem != nil, newest: d.Newest, urgent: d.Urgent}
 	if len(d.Units) > 0 {
@@ -136,7 +136,7 @@ func (w *publication) Confirmed(ctx context.Context) (publish.Sequence, bool, er
 	return s, ok, nil
 }
 
-// Open implements [publish.Sink]. It waits for a free place among the target's readers.
+// Open implements [publish.Sink]. It blocks while the target is at its limit of concurrent readers.
 func (w *publication) Open(ctx context.Context, u publish.Unit) (io.ReadCloser, error) {
 	if _, ok := w.read(); !ok {
 		return nil, publish.ErrNotCurrent
@@ -165,7 +165,7 @@ func (w *publication) Count(rejected, dropped uint64) {
 	w.rejected, w.dropped = w.rejected+rejected, w.dropped+dropped
 }
 
-// record proposes a publisher's report, and waits until this node has applied it.
+// record proposes a publisher's report, and waits until this node has applied the report.
 func (w *publication) record(ctx context.Context, r *internalv1.RecordSink) error {
 	r.JobId, r.SinkId, r.Token, r.TimeMs = w.key.job, w.key.sink, w.key.token, w.p.node.Now().UnixMilli()
 	_, index, e := w.p.node.Do(ctx, &internalv1.Command{Command: &internalv1.Command_RecordSink{RecordSink: r}})
@@ -206,7 +206,7 @@ func (w *publication) Published(ctx context.Context, id uint64) error {
 		}
 		seen, ok := w.seen[u.CheckpointId]
 		if !ok {
-			seen = now // it was published before step had seen it
+			seen = now // the unit was published before `step` had seen it
 		}
 		w.p.metrics.published(u, now.Sub(seen))
 		w.p.committed(w.key.sink, w.spec.GetTopics(), u, seen, committed)

@@ -29,10 +29,10 @@ import (
 // They keep no state of their own, so another node can continue from the log and the markers.
 
 const (
-	// publishTick is the longest interval between two comparisons of the publishers with the log.
+	// publishTick is the longest interval between two checks of the running publishers against the log.
 	publishTick = time.Second
-	// publishPause is how long a publisher waits after it failed to start. It is also how often a publisher with a problem checks
-	// whether its properties have changed.
+	// publishPause is how long a publisher waits after it failed to start. It is also how often a publisher that has a problem
+	// checks whether its properties have changed.
 	publishPause = 5 * time.Second
 	// openUnits is how many units are read at a time for one Kafka cluster, database or directory.
 	openUnits = 8
@@ -41,8 +41,8 @@ const (
 // PublishFunc publishes the output of a Kafka sink in place of [publish.Run]. It is for tests.
 type PublishFunc func(ctx context.Context, id string, topics []string, s publish.Sink) error
 
-// CommittedFunc is called when a unit has reached the topics of its sink, with the time when this node first knew of the unit. It must not
-// block.
+// CommittedFunc is called when a unit has reached the topics of its sink. `seen` is when this node first learned of the unit. The
+// function must not block.
 type CommittedFunc func(sinkID string, topics []string, u *holdfastv1.OutputUnit, seen, committed time.Time)
 
 // Publishers runs the publishers that the log assigns to this node.
@@ -50,7 +50,7 @@ type Publishers struct {
 	node        Node
 	directories *jobfiles.Directories
 	log         *slog.Logger
-	// incarnation identifies this process, to which the log assigns sinks.
+	// `incarnation` identifies this process. The log assigns sinks to an incarnation.
 	incarnation string
 	metrics     *publishMetrics
 	publish     PublishFunc
@@ -64,13 +64,13 @@ type Publishers struct {
 	running map[publicationKey]*publication
 }
 
-// publicationKey names an assignment.
+// publicationKey identifies one assignment of a sink to this process.
 type publicationKey struct {
 	job, sink string
 	token     uint64
 }
 
-// NewPublishers creates the publishers of a process. The function do is nil outside of tests.
+// NewPublishers creates the publishers of a process. The function `do` is nil outside of tests.
 func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, connectors *connector.Table, committed CommittedFunc,
 	memory *budget.Budget,
 ) *Publishers {
@@ -129,7 +129,7 @@ func (p *Publishers) step(ctx context.Context) {
 	}
 }
 
-// begin begins an assignment. The caller holds mu.
+// begin starts the publisher for an assignment. The caller holds mu.
 func (p *Publishers) begin(ctx context.Context, k publicationKey, d coordinator.Publication) *publication {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &publication{
@@ -174,7 +174,7 @@ func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
-			return // the assignment has ended, and step forgets it
+			return // the assignment has ended, and `step` will remove it
 		case errors.Is(err, errPropertiesChanged):
 			w.log.Info("the properties of a sink have changed; connecting again")
 			continue
@@ -192,13 +192,13 @@ func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 // errPropertiesChanged ends a connection whose secrets have changed.
 var errPropertiesChanged = errors.New("the properties have changed")
 
-// storage opens a directory of the checkpoint storage.
+// `storage` opens a directory of the checkpoint storage.
 func (p *Publishers) storage(ctx context.Context, url string) (_ storage.Storage, release func(), _ error) {
 	return p.storages.Get(url, func() (storage.Storage, error) { return p.directories.Open(context.WithoutCancel(ctx), url) })
 }
 
-// DeleteTopics deletes those topics of a sink that are in the list created. The result stays explains why a topic will never be
-// deleted. After an error, try again.
+// DeleteTopics deletes the sink's topics that are listed in `created`. The result `stays` explains why a topic will never be
+// deleted. If `err` is not nil, the caller should retry.
 func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
 	properties, err := p.connectors.Env.Secrets.Resolve(spec.GetProperties())
 	if err != nil {
@@ -225,7 +225,7 @@ func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec
 	return stays, nil
 }
 
-// The method once runs one publisher, with the current values of the secrets.
+// `once` runs one publisher, with the current values of the secrets.
 func (w *publication) once(ctx context.Context, d coordinator.Publication) error {
 	resolved, err := w.p.connectors.Env.Secrets.Resolve(w.spec.GetProperties())
 	if err != nil {
@@ -268,7 +268,7 @@ func (w *publication) publish(ctx context.Context, d coordinator.Publication) er
 	return publish.Run(ctx, d.SinkID, target, w, policy, w.log)
 }
 
-// backlogs lists the job's other sinks with the same connector that have output waiting.
+// backlogs lists the job's other sinks that use the same connector and have output waiting.
 func (w *publication) backlogs() (all []connector.Backlog) {
 	w.p.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		for _, other := range view.OtherPublications(w.key.job, w.key.sink) {
@@ -286,8 +286,8 @@ func (w *publication) backlogs() (all []connector.Backlog) {
 	return all
 }
 
-// watchProperties ends the connection of a sink with a problem once its resolved properties change, because a secret may have been
-// replaced.
+// watchProperties closes the connection of a failing sink when the sink's resolved properties change, because a secret may have
+// been replaced.
 func (w *publication) watchProperties(ctx context.Context, key string, changed func(error)) {
 	tick := time.NewTicker(publishPause)
 	defer tick.Stop()

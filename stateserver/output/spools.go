@@ -22,7 +22,7 @@ import (
 type Node interface {
 	ID() string
 	Name() string
-	// Read, Watch and WaitApplied concern the state that this node has applied so far. ReadIndex returns the commit index of the
+	// Read, Watch and WaitApplied operate on the state that this node has applied so far. ReadIndex returns the commit index of the
 	// log.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Watch(jobID string) (changes <-chan struct{}, cancel func())
@@ -36,8 +36,8 @@ type Node interface {
 
 // SpoolConfig sets the directory and the size limits of spools.
 type SpoolConfig struct {
-	// StateDir is the directory for working state. Spools use a subdirectory with a dot in its name, which no state backend can
-	// have.
+	// StateDir is the directory for working state. Spools use a subdirectory with a dot in its name, so that it cannot collide with
+	// a state backend's directory.
 	StateDir string
 	// Bytes limits the size of a subtask's spool. 0 means 64 MiB.
 	Bytes int64
@@ -99,7 +99,7 @@ func (p *Spools) Usage() (n int, bytes int64) {
 	return len(p.all), bytes
 }
 
-// FullJobs returns the jobs that have a spool that is half full, which an early checkpoint would empty.
+// FullJobs returns the jobs with a half-full spool. An early checkpoint would empty such a spool.
 func (p *Spools) FullJobs() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -27,14 +27,14 @@ import (
 // readAhead is how much of a pack is read at once, so that its small units do not cost a request each.
 const readAhead = 4 << 20
 
-// unitStore reads the waiting units of one sink, wherever the log says that they are now. One goroutine uses it.
+// unitStore reads the waiting units of one sink from their current locations, as recorded in the log. Only one goroutine uses it.
 type unitStore struct {
 	p         *Publishers
 	job, sink string
-	pack      *openPack // the one that was read last
+	pack      *openPack // the most recently read pack
 }
 
-// openPack is a pack's index, and a window of its file.
+// openPack holds a pack's index and a buffered range of the pack's file.
 type openPack struct {
 	entry   *holdfastv1.OutputUnit
 	units   []*holdfastv1.OutputUnit
@@ -43,7 +43,7 @@ type openPack struct {
 	start   uint64 // of the window
 }
 
-// unitOf converts an entry of the log or of a pack's index.
+// unitOf converts an entry of the log or of a pack's index to a publish.Unit.
 func unitOf(u *holdfastv1.OutputUnit) publish.Unit {
 	x := publish.Unit{ID: u.CheckpointId, Prev: u.Prev, Records: u.Records, Size: u.Size, Packed: u.Pack != nil, Watermark: u.WatermarkMs, Completed: time.UnixMilli(u.CompletedMs)}
 	x.InFlight = u.InFlight
@@ -58,7 +58,7 @@ func unitOf(u *holdfastv1.OutputUnit) publish.Unit {
 // errNotWaiting is returned for output that was published or discarded, or that never existed.
 var errNotWaiting = errors.New("the output is not waiting to be published")
 
-// entry returns the entry that has a checkpoint's output, and the directory of its files.
+// `entry` returns the entry that contains the given checkpoint's output, and the directory of the entry's files.
 func (s *unitStore) entry(checkpoint uint64) (e *holdfastv1.OutputUnit, base string, err error) {
 	var entries []*holdfastv1.OutputUnit
 	s.p.node.Read(func(view *coordinator.View, _ *keyed.Store) { entries, base = view.WaitingOutput(s.job, s.sink) })
@@ -69,7 +69,7 @@ func (s *unitStore) entry(checkpoint uint64) (e *holdfastv1.OutputUnit, base str
 	return entries[i], base, nil
 }
 
-// index returns the units of the entry that has a checkpoint's output.
+// `index` returns the units of the entry that contains the given checkpoint's output.
 func (s *unitStore) index(ctx context.Context, checkpoint uint64) ([]*holdfastv1.OutputUnit, error) {
 	e, base, err := s.entry(checkpoint)
 	if err != nil || e.Pack == nil {
@@ -112,7 +112,7 @@ func (s *unitStore) Unpack(ctx context.Context, pack publish.Unit) (units []publ
 	return units, nil
 }
 
-// openPack reads the index of a pack into s.pack, unless it is there.
+// openPack reads the index of a pack into s.pack, unless it is already loaded.
 func (s *unitStore) openPack(ctx context.Context, base string, e *holdfastv1.OutputUnit) error {
 	if s.pack != nil && s.pack.entry == e {
 		return nil
@@ -170,7 +170,7 @@ func (s *unitStore) Open(ctx context.Context, u publish.Unit) (io.ReadCloser, er
 	return io.NopCloser(bytes.NewReader(content[:size])), nil
 }
 
-// read returns a range of a content.
+// read returns `length` bytes of c, starting at `offset`.
 func (s *unitStore) read(ctx context.Context, base string, c *holdfastv1.Content, offset, length uint64) ([]byte, error) {
 	r, err := s.open(ctx, base, c, int64(offset), int64(length))
 	if err != nil {
@@ -184,7 +184,7 @@ func (s *unitStore) read(ctx context.Context, base string, c *holdfastv1.Content
 	return b, nil
 }
 
-// open opens a range of a content without checking its hash. A negative length means up to the end.
+// open opens a byte range of c without checking the hash. A negative `length` reads to the end.
 func (s *unitStore) open(ctx context.Context, base string, c *holdfastv1.Content, offset, length int64) (io.ReadCloser, error) {
 	if c.GetFile() == nil {
 		length, err := storage.CheckRange("the log", int64(len(c.GetInline())), offset, length)
@@ -204,7 +204,7 @@ func (s *unitStore) open(ctx context.Context, base string, c *holdfastv1.Content
 	return releasingReader{r, release}, nil
 }
 
-// releasingReader calls its function release when it is closed.
+// releasingReader calls its function `release` when it is closed.
 type releasingReader struct {
 	io.ReadCloser
 	release func()
@@ -215,7 +215,7 @@ func (r releasingReader) Close() error {
 	return r.ReadCloser.Close()
 }
 
-// partsReader reads the parts of a unit, and has one open at a time.
+// partsReader reads the parts of a unit in order, keeping one part open at a time.
 type partsReader struct {
 	parts   []*holdfastv1.Content
 	open    func(*holdfastv1.Content) (io.ReadCloser, error)
@@ -246,7 +246,7 @@ func (r *partsReader) Close() (err error) {
 	return err
 }
 
-// ReadRecord returns a record of a checkpoint's waiting output, counted from 1, or nil if there is no such record.
+// ReadRecord returns one record of a checkpoint's waiting output, or nil if there is no such record. Records are numbered from 1.
 func (p *Publishers) ReadRecord(ctx context.Context, job, sink string, checkpoint, record uint64) (found *publish.Row, err error) {
 	s := &unitStore{p: p, job: job, sink: sink}
 	u, err := s.find(ctx, checkpoint)

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Ready starts uploading the units of a checkpoint that was cut and still waits for them. Any upload of an older checkpoint is cancelled
-// first.
+// Ready starts uploading the units of a checkpoint if that checkpoint was cut and is still waiting for them. Any upload of an older
+// checkpoint is cancelled first.
 func (o *Attempt) Ready(checkpoint uint64) {
 	o.submit(0, func() {
 		o.uploads.End()
@@ -41,7 +41,7 @@ func (o *Attempt) Ready(checkpoint uint64) {
 	})
 }
 
-// pendingID returns the checkpoint that waits for the output of the subtask, 0 for none.
+// pendingID returns the ID of the checkpoint that is waiting for the subtask's output, or 0 if there is none.
 func (o *Attempt) pendingID() (id uint64) {
 	o.spools.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		if v, ok := view.Subtask(o.Subtask); ok && v.Token == o.Token {
@@ -83,7 +83,7 @@ func (o *Attempt) write(ctx context.Context, checkpoint uint64, units []spool.Un
 	return out, nil
 }
 
-// writeUnit writes one unit, streaming.
+// writeUnit streams one unit to the storage.
 func (o *Attempt) writeUnit(ctx context.Context, files *jobfiles.Files, sink *holdfastv1.SinkId, u spool.Unit) (*holdfastv1.StateHandle, error) {
 	w, err := files.Create(ctx, coordinator.OutputName(sink.Id), coordinator.OutputFormat, true)
 	if err != nil {
@@ -105,11 +105,11 @@ func (o *Attempt) writeUnit(ctx context.Context, files *jobfiles.Files, sink *ho
 	return h, nil
 }
 
-// cannotWrite aborts a checkpoint whose output cannot be written. It ends the attempt if the spool itself is unreadable, or if no
-// later checkpoint could hold the output either.
+// cannotWrite aborts a checkpoint whose output cannot be written. It also ends the attempt if the spool itself is unreadable, or if
+// no later checkpoint could hold the output either.
 func (o *Attempt) cannotWrite(ctx context.Context, checkpoint uint64, err error) {
 	if ctx.Err() != nil {
-		return // the checkpoint is decided, or the attempt has ended
+		return // the checkpoint has completed or aborted, or the attempt has ended
 	}
 	o.log.Warn("the output of a checkpoint could not be written", "checkpoint", checkpoint, "err", err)
 	var s *storage.Error
@@ -180,8 +180,8 @@ func splitOutputs(outputs []*internalv1.SinkOutputHandle) []outputPart {
 	return parts
 }
 
-// Decided is given the checkpoint that waits for the subtask's output, or 0, and cancels the upload of any other. It also checks whether the
-// log has room again.
+// Decided cancels the upload of every checkpoint except `waits`, which is the checkpoint that is waiting for the subtask's output,
+// or 0. It also checks whether the log has room again.
 func (o *Attempt) Decided(waits uint64) {
 	o.uploads.Decided(waits)
 	o.nudge()

@@ -27,7 +27,7 @@ func (e *contentsError) Error() string {
 
 func (e *contentsError) Unwrap() error { return e.err }
 
-// Copy writes the contents of a unit to w, and then fails if they differ from what the checkpoint recorded.
+// Copy writes the contents of a unit to w, and then fails if the contents differ from what the checkpoint recorded.
 func Copy(ctx context.Context, w io.Writer, from Opener, u Unit) error {
 	return readChecked(ctx, from, u, func(r io.Reader) error {
 		if _, err := io.Copy(w, r); err != nil {
@@ -37,7 +37,7 @@ func Copy(ctx context.Context, w io.Writer, from Opener, u Unit) error {
 	})
 }
 
-// readChecked lets the function read consume the contents of a unit, and then compares their size and hash.
+// readChecked passes the contents of a unit to `read`, and then verifies their size and hash.
 func readChecked(ctx context.Context, from Opener, u Unit, read func(io.Reader) error) error {
 	d := &digest{hash: sha256.New(), parts: u.Parts}
 	if u.Size > 0 {

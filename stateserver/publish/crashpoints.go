@@ -12,7 +12,7 @@ import (
 // It is for tests within one process.
 type Hook func(context.Context, crashpoint.Point) error
 
-// ErrKilled wraps the error of a hook. A target cleans nothing up after it.
+// ErrKilled wraps the error of a hook. A target does no cleanup after this error.
 var ErrKilled = errors.New("ended at a crash point")
 
 type hookKey struct{}

@@ -11,15 +11,15 @@ import (
 type deed int
 
 const (
-	// The action rest means that all available output is published.
+	// `rest` means that all available output is published.
 	rest deed = iota
-	// confirm reads the sequence again, as the leader has applied it.
+	// `confirm` rereads the sequence from the leader's applied state.
 	confirm
-	// ask reports a problem that the user must decide.
+	// `ask` reports a problem that needs the user's decision.
 	ask
 	// publishUnits publishes units and their marker in one transaction.
 	publishUnits
-	// mark writes the marker alone.
+	// `mark` writes only the marker.
 	mark
 	// recordOpened, recordPublished and recordClosed record in the log what the marker shows.
 	recordOpened
@@ -34,8 +34,8 @@ type decision struct {
 	problem *holdfastv1.Error
 }
 
-// decide chooses the next action from the marker and the log's sequence. The flag confirmed is set if the leader was asked after
-// the marker was read. It never guesses (E10, E13).
+// decide chooses the next action from the marker and the log's sequence. `confirmed` is set if the leader was asked after the
+// marker was read. decide never guesses (E10, E13).
 func decide(id string, s Sequence, f Found, confirmed bool) decision {
 	d, why := judge(s, f, confirmed)
 	if d.deed == recordClosed {
@@ -89,7 +89,7 @@ func wentBack(s Sequence, f Found) bool {
 	return !f.Marker.Closed && f.Marker.N < s.Published && (s.Border == 0 || f.Marker.N < s.Border)
 }
 
-// missing names the checkpoints that a target has lost.
+// `missing` names the checkpoints that a target has lost.
 func missing(s Sequence, f Found) string {
 	const cause = "it may have been restored from a backup. To get that output again, start the job from an earlier savepoint"
 	if f.Marker == nil {
@@ -98,7 +98,7 @@ func missing(s Sequence, f Found) string {
 	return fmt.Sprintf("the target is missing the output of checkpoints %d to %d, which was published; %s", f.Marker.N+1, s.Published, cause)
 }
 
-// anotherSequence reports whether a marker belongs to other units than the known ones, even if their ids are equal. That happens
+// anotherSequence reports whether a marker refers to units that differ from the known ones, even if the IDs match. That happens
 // when a cluster is restored from a backup (E10).
 func anotherSequence(s Sequence, m Marker) bool {
 	if m.Hash == nil {
@@ -111,7 +111,7 @@ func anotherSequence(s Sequence, m Marker) bool {
 	return m.N == s.Published && known != nil && !bytes.Equal(m.Hash, known)
 }
 
-// follow chooses the next action after a marker (E10).
+// follow chooses the next action when the target has a marker (E10).
 func follow(s Sequence, m Marker) (decision, string) {
 	if m.N != s.Published {
 		if _, ok := s.unit(m.N); !ok {
@@ -122,7 +122,7 @@ func follow(s Sequence, m Marker) (decision, string) {
 	switch {
 	case !s.Opened:
 		return decision{deed: recordOpened}, ""
-	case s.Resolved != nil: // the marker already has the user's answer, which must not apply twice
+	case s.Resolved != nil: // the marker already reflects the user's answer, which must not be applied twice
 		return decision{deed: recordPublished, marker: m}, ""
 	case len(s.Units) > 0 && s.Units[0].Prev != m.N:
 		return decision{deed: ask}, fmt.Sprintf("the marker names checkpoint %d, but the output after it is missing: the next output "+
@@ -136,7 +136,7 @@ func follow(s Sequence, m Marker) (decision, string) {
 	return decision{deed: rest}, ""
 }
 
-// finished ends a sink that was taken over and whose marker is at its border or above.
+// `finished` returns the action that ends a taken-over sink whose marker has reached or passed the sink's border.
 func finished(s Sequence, m Marker) decision {
 	if s.Close {
 		return decision{deed: mark, marker: Marker{N: m.N, Prev: m.Prev, Hash: m.Hash, Closed: true}}
@@ -144,8 +144,8 @@ func finished(s Sequence, m Marker) decision {
 	return decision{deed: recordPublished, marker: m}
 }
 
-// closed chooses the action for a marker that closes the sink (E15). The log refuses to record that for a job that is still
-// running.
+// `closed` chooses the action for a marker that closes the sink (E15). The log refuses to record the closing for a job that is
+// still running.
 func closed(s Sequence, m Marker) (decision, string) {
 	why := fmt.Sprintf("another job's restore has closed the sink at checkpoint %d, and its later output is abandoned", m.N)
 	if s.Border > m.N || s.Border > 0 && anotherSequence(s, m) {
@@ -154,8 +154,8 @@ func closed(s Sequence, m Marker) (decision, string) {
 	return decision{deed: recordClosed}, why
 }
 
-// lost chooses the action when there is no marker (E13). It relies on the leader's state after the epoch was taken, which includes
-// all earlier commits, and not on the state that this node happens to have applied.
+// `lost` chooses the action when there is no marker (E13). It relies on the leader's state as read after the epoch was taken,
+// because that state includes all earlier commits. This node's applied state may be older.
 func lost(s Sequence, confirmed bool) (decision, string) {
 	if !confirmed {
 		return decision{deed: confirm}, ""
@@ -173,7 +173,7 @@ func lost(s Sequence, confirmed bool) (decision, string) {
 	return decision{deed: ask}, fmt.Sprintf("its marker is gone (the offset of the group expired or was deleted), so nobody can know whether the output of checkpoint %d is in the topics", s.Units[0].ID)
 }
 
-// answered returns the marker that the user has asked for. A closed sink stays closed.
+// `answered` returns the marker that the user has asked for. A closed sink stays closed.
 func answered(s Sequence, f Found) (Marker, bool) {
 	if s.Resolved == nil || f.Marker != nil && f.Marker.Closed {
 		return Marker{}, false
@@ -184,5 +184,6 @@ func answered(s Sequence, f Found) (Marker, bool) {
 	return Marker{N: s.Published, Hash: s.PublishedHash}, *s.Resolved == s.Published
 }
 
-// beginsAnew reports whether a sink without a marker never had one (E13). A taken-over sink counts as opened if that is unknown.
+// beginsAnew reports whether a sink without a marker never had one (E13). A taken-over sink counts as opened if it is unknown
+// whether the sink was opened.
 func beginsAnew(s Sequence) bool { return !s.Opened && s.Published == 0 }

@@ -12,10 +12,10 @@ const markerFormat = 1
 // maxMetadata is the brokers' default limit on offset metadata (offset.metadata.max.bytes).
 const maxMetadata = 4096
 
-// Marker names the newest unit of a sink that its target has. It is committed together with that unit.
+// Marker identifies the newest unit of a sink that was committed to the target. The marker is committed together with that unit.
 type Marker struct {
 	N, Prev uint64
-	// Hash covers the sequence up to the unit; nil if it was not known.
+	// Hash is the hash of the sequence up to the unit, or nil if it was not known.
 	Hash []byte
 	// Closed is set once another job has taken the sink over (rule E15).
 	Closed bool
@@ -43,8 +43,8 @@ func (m Marker) Text(sink string) string {
 	return string(raw)
 }
 
-// ParseMarker reads a marker's text. The parameter offset is the unit that the target stores beside that text. An error means that
-// the marker belongs to somebody else or to another version.
+// ParseMarker reads a marker's text. `offset` is the unit ID that the target stores beside that text. An error means that the
+// marker belongs to somebody else or to another version.
 func ParseMarker(sink string, offset int64, metadata string) (Marker, error) {
 	if len(metadata) > maxMetadata {
 		return Marker{}, fmt.Errorf("its metadata is too long: %d bytes", len(metadata))

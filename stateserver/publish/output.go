@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// keptInMemory is how many bytes [Output.Verify] keeps, so that they are read only once.
+// keptInMemory is how many bytes [Output.Verify] keeps in memory, so that they are read only once.
 const keptInMemory = 4 << 20
 
 // Output is the content of one commit: consecutive units, which can be read any number of times.
@@ -23,7 +23,7 @@ type Output struct {
 	Units []Unit
 	// Last is set if the job has finished and no output follows.
 	Last bool
-	// DroppedFields is set by the target: how many fields without a column it has left out.
+	// DroppedFields is the number of fields that the target left out because they have no column. The target sets it.
 	DroppedFields uint64
 
 	from      Opener
@@ -34,7 +34,7 @@ type Output struct {
 	rejected  map[uint64]bool // by Row.Index
 }
 
-// NewOutput returns the output of units, none of which is packed.
+// NewOutput returns the Output for the given units, which must not be packed.
 func NewOutput(from Opener, units []Unit) *Output {
 	return &Output{Units: units, from: from, kept: map[uint64][]byte{}, rejected: map[uint64]bool{}}
 }
@@ -42,21 +42,22 @@ func NewOutput(from Opener, units []Unit) *Output {
 // Batch is one frame of a unit.
 type Batch struct {
 	*holdfastv1.OutputBatch
-	// Unit is the checkpoint. Frame is the batch's number in the unit, from 0, and First is its first record's number, from 1.
+	// Unit is the checkpoint ID. Frame is the batch's number within the unit, counted from 0. First is the number of the batch's
+	// first record, counted from 1.
 	Unit, Frame, First uint64
-	// Discarded are the unit's records that must not be published.
+	// Discarded lists the unit's records that must not be published.
 	Discarded []uint64
 
 	index uint64 // the index of the first record in the whole output
 }
 
-// Row is one record. A null key or value is nil. Its bytes stay valid, but keep their whole batch in memory.
+// Row is one record. A null key or value is nil. The row's bytes stay valid, but retaining them keeps their whole batch in memory.
 type Row struct {
-	// Unit is the checkpoint, and Record the number in its output, from 1.
+	// Unit is the checkpoint ID. Record is the record's number in that checkpoint's output, counted from 1.
 	Unit, Record uint64
 	Key, Value   []byte
 	TimestampMs  int64
-	// Index counts the records of the whole output, from 0.
+	// Index is the record's position in the whole output, counted from 0.
 	Index uint64
 	// Stamp is set for a provisional row of an upsert sink, and for its withdrawal. See [stamp.Row].
 	Stamp []byte
@@ -70,7 +71,7 @@ func (o *Output) Records() (n uint64) {
 	return n
 }
 
-// leastRoom is the memory that a commit gets however full the node is.
+// leastRoom is the minimum memory that a commit gets, even if the node's budget is used up.
 const leastRoom = 2 << 20
 
 // Room returns how many bytes of memory the target may use for the commit: the requested amount, or less if the node's budget is
@@ -96,8 +97,8 @@ func (o *Output) Verify(ctx context.Context) error {
 	return nil
 }
 
-// Batches calls f with each batch in order. The parameter topics is the number of the sink's topics. The error for a damaged unit
-// may come after the unit's last batch.
+// Batches calls f with each batch in order. `topics` is the number of the sink's topics. The error for a damaged unit may come
+// after the unit's last batch.
 func (o *Output) Batches(ctx context.Context, topics int, f func(Batch) error) error {
 	index := uint64(0)
 	for _, u := range o.Units {
@@ -179,7 +180,7 @@ func stampOf(record *holdfastv1.OutputHeaders) []byte {
 	return nil
 }
 
-// take cuts the next value from a column. The parameter length is the value's length plus one, or 0 for null.
+// take splits the next value off a column. `length` is the value's length plus one, or 0 for null.
 func take(column []byte, length uint32) (value, rest []byte) {
 	switch length {
 	case 0:

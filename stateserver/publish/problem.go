@@ -12,11 +12,12 @@ import (
 )
 
 // Problem is a failure that a target has explained for users. Its message stays the same while the cause does, and quotes no value
-// of a row. A command in the message has the placeholders JOB and SINK, which descriptions of the job replace by the real names.
+// of a row. A command in the message uses the placeholders JOB and SINK, which job descriptions replace with the real names.
 type Problem struct {
 	Message  string
 	Metadata map[string]string
-	// Transient is set if the failure may end without anybody's help. Users then hear of it only if it lasts, or if Prompt is set.
+	// Transient is set if the failure may clear up by itself. Such a failure is reported to users only if it persists, or if Prompt
+	// is set.
 	Transient, Prompt bool
 	Err               error
 }
@@ -29,8 +30,8 @@ func Problemf(format string, args ...any) *Problem {
 	return &Problem{Message: fmt.Sprintf(format, args...)}
 }
 
-// Misfit returns the problem of a table or directory that is missing, or whose columns do not fit the rows (rule K9). A new version of the job
-// replaces the specification of a sink that has such a problem.
+// Misfit returns the problem to report for a table or directory that is missing, or whose columns do not fit the rows (rule K9). A
+// new version of the job replaces the specification of a sink that has such a problem.
 func Misfit(target, format string, args ...any) *Problem {
 	p := Problemf(format, args...)
 	p.Metadata = map[string]string{"missing_topic": target}
@@ -74,7 +75,7 @@ func unitOf(err error) uint64 {
 	return 0
 }
 
-// uncertain returns the problem of a lost or unexpected marker, which the user must decide (E10, E13).
+// `uncertain` returns the problem to report for a lost or unexpected marker. It needs the user's decision (E10, E13).
 func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	e := &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST,
@@ -88,7 +89,7 @@ func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	return e
 }
 
-// closedElsewhere returns the problem of a job whose sinks another job has taken over.
+// closedElsewhere returns the problem to report when another job has taken over this job's sinks.
 func closedElsewhere(id, why string) *holdfastv1.Error {
 	return &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL,
@@ -98,7 +99,7 @@ func closedElsewhere(id, why string) *holdfastv1.Error {
 	}
 }
 
-// asks reports whether only the user's decision can end a problem.
+// `asks` reports whether only the user's decision can resolve the problem e.
 func asks(e *holdfastv1.Error) bool {
 	return e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }

@@ -16,13 +16,13 @@ type Policy struct {
 	Share  float64
 }
 
-// shareFrom is the number of rejections in a minute from which their share counts.
+// shareFrom is the minimum number of rejections in a minute for Policy.Share to apply.
 const shareFrom = 100
 
-// tolerance counts the rejections of earlier commits against a policy.
+// `tolerance` counts the rejections of earlier commits against a policy.
 type tolerance struct {
 	Policy
-	streak         uint64 // rejected rows at the end of the last commit
+	streak         uint64 // the number of consecutive rejected rows at the end of the last commit
 	since          time.Time
 	rows, rejected uint64
 }
@@ -36,7 +36,7 @@ func (t *tolerance) committed(o *Output, now time.Time) {
 	t.rejected += uint64(len(o.rejected))
 }
 
-// streakBefore counts the consecutive rejected rows that precede a row.
+// streakBefore counts the consecutive rejected rows that precede the row at `index`.
 func (o *Output) streakBefore(index uint64) (n uint64) {
 	for ; n < index; n++ {
 		if !o.rejected[index-n-1] {
@@ -46,9 +46,9 @@ func (o *Output) streakBefore(index uint64) (n uint64) {
 	return n + o.tolerance.streak
 }
 
-// Reject reports a row that the target does not take. The reason must not quote the row's values. If Reject returns an error, the
-// commit must fail with it. Otherwise the commit continues without the row, and includes it as a dead letter if the result keep is
-// set.
+// Reject reports a row that the target does not accept. The reason must not quote the row's values. If Reject returns an error, the
+// commit must fail with that error. Otherwise the commit continues without the row, and includes the row as a dead letter if the
+// result `keep` is set.
 func (o *Output) Reject(r Row, reason string) (keep bool, err error) {
 	t := o.tolerance
 	if t.Action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED {
@@ -64,10 +64,10 @@ func (o *Output) Reject(r Row, reason string) (keep bool, err error) {
 	return t.Action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER, nil
 }
 
-// ForgetRejections is for a target that has undone its writes, and writes the output again.
+// ForgetRejections clears the recorded rejections. A target calls it after undoing its writes, before writing the output again.
 func (o *Output) ForgetRejections() { clear(o.rejected) }
 
-// Rejected returns the problem of a sink that stops at a row.
+// Rejected returns the problem to report when a sink stops at the row r.
 func Rejected(r Row, reason string) *Problem {
 	p := Problemf("record %d of the output of checkpoint %d is rejected: %s; `holdfast sink show JOB SINK --record %[1]d` prints it, and "+
 		"`holdfast sink discard JOB SINK --record %[1]d` continues without it", r.Record, r.Unit, reason)

@@ -64,7 +64,7 @@ func (p *publisher) takeAhead(s Sequence) (Found, bool) {
 	return *f, d.deed == publishUnits || d.deed == rest
 }
 
-// act does what follows from the marker, up to the first commit.
+// act performs the actions that the marker calls for, up to the first commit.
 func (p *publisher) act(ctx context.Context, s Sequence, f Found) (next nextRound, err error) {
 	for confirmed := false; err == nil; {
 		entries := s
@@ -108,14 +108,14 @@ func (p *publisher) act(ctx context.Context, s Sequence, f Found) (next nextRoun
 	return next, err
 }
 
-// idle ends a round in which nothing is due.
+// `idle` ends a round in which nothing is due.
 func (p *publisher) idle(ctx context.Context, f Found) {
 	p.tell(ctx, nil)
 	p.ahead = &f
 }
 
-// confirm returns the sequence as the leader has it. Unless other publishers are fenced, the marker may have moved in the meantime, so it
-// is read again (rule K3).
+// confirm returns the sequence from the leader's state. Unless other publishers are fenced, the marker may have moved in the
+// meantime, so confirm reads the marker again (rule K3).
 func (p *publisher) confirm(ctx context.Context, f Found) (Sequence, error) {
 	s, ok, err := p.sink.Confirmed(ctx)
 	switch {
@@ -143,7 +143,7 @@ func (p *publisher) unpackNeeded(ctx context.Context, s Sequence, f Found) (_ Se
 	return s.published(s.Published), err
 }
 
-// unpack replaces the chosen packs by their units.
+// unpack replaces each pack for which `chosen` returns true with that pack's units.
 func (p *publisher) unpack(ctx context.Context, entries []Unit, chosen func(Unit) bool) ([]Unit, error) {
 	units := make([]Unit, 0, len(entries))
 	for _, u := range entries {
@@ -160,13 +160,13 @@ func (p *publisher) unpack(ctx context.Context, entries []Unit, chosen func(Unit
 	return units, nil
 }
 
-// due returns the entries to commit now, or none and when to look again.
+// `due` returns the entries to commit now. If there are none, it returns how long to wait before checking again.
 func (p *publisher) due(s Sequence) ([]Unit, time.Duration) {
 	n, wait := p.target.Due(s.Units, s.Urgent || s.Border > 0 || p.culprit > s.Published)
 	return s.Units[:n], wait
 }
 
-// publish commits as many of the due units as the target takes at once, and records that (rules E7 and E12).
+// publish commits as many of the due units as the target accepts at once, and records the commit in the log (rules E7 and E12).
 func (p *publisher) publish(ctx context.Context, s Sequence, f Found, due []Unit) error {
 	units, err := p.unpack(ctx, due, func(u Unit) bool { return u.ID != p.culprit || u.ID == due[0].ID })
 	if err != nil {
@@ -211,7 +211,8 @@ func (p *publisher) mark(ctx context.Context, f Found, m Marker) error {
 	return nil
 }
 
-// recordClosed records that the sink is closed, which ends the assignment. The log refuses that for a running job, which gets the problem.
+// recordClosed records that the sink is closed, which ends the assignment. If the job is still running, the log refuses, and
+// `problem` is reported to the job instead.
 func (p *publisher) recordClosed(ctx context.Context, s Sequence, problem *holdfastv1.Error) error {
 	switch err := p.sink.Closed(ctx); {
 	case err == nil, errors.Is(err, ErrNotCurrent):
@@ -222,7 +223,7 @@ func (p *publisher) recordClosed(ctx context.Context, s Sequence, problem *holdf
 	return &askError{problem, s}
 }
 
-// askError ends a round with a problem that the user must decide.
+// askError ends a round with a problem that needs the user's decision.
 type askError struct {
 	problem  *holdfastv1.Error
 	sequence Sequence
@@ -230,7 +231,7 @@ type askError struct {
 
 func (e *askError) Error() string { return e.problem.GetMessage() }
 
-// recorded returns the problem that the log has, as far as is known here.
+// `recorded` returns the problem that is recorded in the log, as far as this publisher knows.
 func (p *publisher) recorded(s Sequence) *holdfastv1.Error {
 	if p.answered {
 		return p.problem

@@ -18,14 +18,14 @@ const (
 	firstWait   = 20 * time.Millisecond
 	longestWait = 10 * time.Second
 	lookAgain   = time.Minute
-	// patient is how long rounds may fail before a transient failure is reported as a problem.
+	// `patient` is how long rounds may fail before a transient failure is reported as a problem.
 	patient = 3 * time.Second
 )
 
 // Run publishes the output of a sink as it arrives, until the context ends, the assignment ends or the sink is finished. It returns the
 // context's error, or nil if the assignment has ended.
 //
-// Any number of calls with the same id may run at once, anywhere. They slow each other down, but do no harm.
+// Any number of Run calls with the same `id` may run at once, on any nodes. They slow each other down, but do no harm.
 func Run(ctx context.Context, id string, target Target, s Sink, policy Policy, log *slog.Logger) error {
 	p := &publisher{id: id, target: target, sink: s, tolerance: tolerance{Policy: policy}, log: log.With("sink", id), wait: backoff.New(firstWait, longestWait)}
 	switch err := p.run(ctx); {
@@ -41,7 +41,7 @@ func Run(ctx context.Context, id string, target Target, s Sink, policy Policy, l
 // errOver means that the assignment has ended.
 var errOver = errors.New("the assignment has ended")
 
-// publisher is one call of Run.
+// publisher holds the state of one call of Run.
 type publisher struct {
 	id        string
 	target    Target
@@ -52,19 +52,20 @@ type publisher struct {
 	// The number of consecutive failures, and the time of the first.
 	failures int
 	failing  time.Time
-	// answered is set once this assignment has recorded a problem, or the absence of one.
+	// `answered` is set once this assignment has recorded a problem, or the absence of one.
 	answered bool
 	problem  *holdfastv1.Error
-	// The field untold is set if the log's problem may differ from this one, because recording failed or a publication may have
-	// cleared it.
+	// `untold` is set if the problem in the log may differ from this publisher's problem, because recording failed or a publication
+	// may have cleared it.
 	untold bool
-	// The fields done and opened hold the progress that this assignment has recorded, which this node may not have applied yet.
+	// `done` and `opened` hold the progress that this assignment has recorded. This node may not have applied that progress yet.
 	done   uint64
 	opened bool
-	// The field ahead is a marker that was read while nothing was due, so that the next commit need not wait for a read. If the
-	// marker has moved since, that commit fails and the next round reads it again.
+	// `ahead` is a marker that was read while nothing was due, so that the next commit need not wait for a read. If the marker has
+	// moved since, that commit fails and the next round rereads the marker.
 	ahead *Found
-	// culprit is the unit that the last commit failed on, or 0. It is committed alone, so that it holds up no earlier unit.
+	// `culprit` is the unit that the last commit failed on, or 0. That unit is committed alone, so that it does not delay earlier
+	// units.
 	culprit uint64
 }
 
@@ -110,12 +111,12 @@ func (p *publisher) run(ctx context.Context) error {
 	}
 }
 
-// stops reports whether an error ends Run.
+// `stops` reports whether err ends Run.
 func stops(ctx context.Context, err error) bool {
 	return errors.Is(err, errOver) || errors.Is(err, ErrNotCurrent) || errors.Is(err, ErrKilled) || ctx.Err() != nil
 }
 
-// failed implements rule E11: it discards what the publisher knows, waits, and asks the leader whether the assignment is still
+// `failed` implements rule E11: it discards what the publisher knows, waits, and asks the leader whether the assignment is still
 // current.
 func (p *publisher) failed(ctx context.Context, err error) error {
 	p.failures++
@@ -144,8 +145,8 @@ func (p *publisher) failed(ctx context.Context, err error) error {
 	}
 }
 
-// rest waits until the sequence changes or, if atMost is not 0, until that much time has passed. If the parameter since holds a
-// sequence, it ignores notifications that leave that sequence unchanged.
+// `rest` waits until the sequence changes or, if atMost is not 0, until that much time has passed. If `since` is not nil, `rest`
+// ignores notifications that leave that sequence unchanged.
 func (p *publisher) rest(ctx context.Context, changed <-chan struct{}, atMost time.Duration, since *Sequence) error {
 	var over <-chan time.Time
 	if atMost > 0 {
@@ -175,7 +176,7 @@ func (p *publisher) rest(ctx context.Context, changed <-chan struct{}, atMost ti
 	}
 }
 
-// tell records a problem, or nil for none, if that differs from the recorded one.
+// `tell` records the given problem if it differs from the recorded one. A nil problem clears the record.
 func (p *publisher) tell(ctx context.Context, problem *holdfastv1.Error) {
 	if !p.answered {
 		s, ok := p.sink.Sequence()
@@ -194,7 +195,7 @@ func (p *publisher) tell(ctx context.Context, problem *holdfastv1.Error) {
 	if err := p.sink.Problem(ctx, problem); err != nil {
 		p.log.Info("a problem of the sink could not be recorded", "err", err)
 		p.untold = true
-		return // the next round reports it, or learns of a newer assignment
+		return // the next round reports the problem, or learns of a newer assignment
 	}
 	p.answered, p.problem, p.untold = true, proto.CloneOf(problem), false
 }

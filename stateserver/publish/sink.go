@@ -20,16 +20,18 @@ type Unit struct {
 	// Records and Size (in bytes) describe the contents, and Hash is their SHA-256.
 	Records, Size uint64
 	Hash          [32]byte
-	// SequenceHash is the hash of the previous unit's SequenceHash, ID and Hash. The marker stores it.
+	// SequenceHash is the hash of the previous unit's SequenceHash, ID and Hash. The marker stores this hash.
 	SequenceHash [32]byte
-	// Parts are the sizes of the subtasks' parts, if the unit has several. Hash is then taken over their hashes (rule K1).
+	// Parts lists the sizes of the subtasks' parts, if the unit has several. Hash is then computed over the parts' hashes (rule
+	// K1).
 	Parts []uint64
 	// Packed is set if this entry stands for all units after Prev up to ID. [Sink.Unpack] lists them (rule K6).
 	Packed bool
-	// Watermark is the data time at the cut, if there is one, and Completed is when the checkpoint completed. Only gathered sinks have them.
+	// Watermark is the data time at the cut, if there is one, and Completed is when the checkpoint completed. Both are set only for
+	// gathered sinks.
 	Watermark *int64
 	Completed time.Time
-	// InFlight is set if the checkpoint had records in flight, which may replace rows that the unit withdraws.
+	// InFlight is set if the checkpoint had in-flight records. Those records may replace rows that the unit withdraws.
 	InFlight bool
 }
 
@@ -41,7 +43,7 @@ type Sequence struct {
 	OpenedUnknown bool
 	// Published is the newest unit that is known to be in the target, or 0.
 	Published uint64
-	// PublishedHash is the SequenceHash of that unit; nil where it is not known.
+	// PublishedHash is the SequenceHash of the Published unit, or nil if it is unknown.
 	PublishedHash []byte
 	// Units lists the later units that may be published now, in ascending order.
 	Units []Unit
@@ -57,7 +59,7 @@ type Sequence struct {
 	Resolved *uint64
 	// Problem is the recorded problem, or nil.
 	Problem *holdfastv1.Error
-	// Urgent is set if units must not wait for more output: none will come, or the log has no room for it.
+	// Urgent is set if units must not wait for more output, because no more will come or the log has no room for more.
 	Urgent bool
 	// Finished is set if the job has reached the end of its input.
 	Finished bool
@@ -70,7 +72,7 @@ func (s Sequence) same(o Sequence) bool {
 		s.Urgent == o.Urgent && slices.EqualFunc(s.Units, o.Units, func(a, b Unit) bool { return a.SequenceHash == b.SequenceHash })
 }
 
-// published returns the sequence once n is known to be in the target.
+// `published` returns the sequence that results once unit n is known to be in the target.
 func (s Sequence) published(n uint64) Sequence {
 	if n > s.Published {
 		s.Published, s.PublishedHash = n, nil
@@ -84,7 +86,7 @@ func (s Sequence) published(n uint64) Sequence {
 	return s
 }
 
-// unit finds a unit that is not published.
+// `unit` returns the unpublished unit with the given ID.
 func (s Sequence) unit(id uint64) (Unit, bool) {
 	for _, u := range s.Units {
 		if u.ID == id {
@@ -94,28 +96,28 @@ func (s Sequence) unit(id uint64) (Unit, bool) {
 	return Unit{}, false
 }
 
-// Sink is one assignment of one sink id: it supplies the output to publish, and records the results. Its proposals carry the assignment's
-// token. They return when the entry is applied, or with ErrNotCurrent if the token was refused.
+// Sink is one assignment of one sink id: it supplies the output to publish, and records the results. Its proposals carry the
+// assignment's token. A proposal returns once its log entry is applied. It returns ErrNotCurrent if the token was refused.
 type Sink interface {
 	// Sequence returns the sequence as this node has applied it, or false if the assignment has ended.
 	Sequence() (Sequence, bool)
 	// Confirmed is like Sequence, but first waits until this node has caught up with the leader. It fails if no leader can be
 	// asked.
 	Confirmed(ctx context.Context) (Sequence, bool, error)
-	// Open reads the contents of a unit: frames of the package spool.
+	// Open returns a reader for the contents of a unit, which are frames in the format of package spool.
 	Open(ctx context.Context, u Unit) (io.ReadCloser, error)
 	// Unpack lists the units of a packed entry.
 	Unpack(ctx context.Context, pack Unit) ([]Unit, error)
-	// Count adds rejected rows and dropped fields to the next call of Published.
+	// Count adds to the numbers of rejected rows and dropped fields that the next call of Published records.
 	Count(rejected, dropped uint64)
 	// Opened records that the initial marker is written.
 	Opened(ctx context.Context) error
-	// Published records that the target has everything up to a unit.
+	// Published records that the target contains all units up to and including `id`.
 	Published(ctx context.Context, id uint64) error
 	// Closed records that the closing marker is written.
 	Closed(ctx context.Context) error
 	// Problem records why publishing is stalled. nil clears the problem.
 	Problem(ctx context.Context, problem *holdfastv1.Error) error
-	// Changed is closed, or sent to, when Sequence may have changed since it was called.
+	// Changed returns a channel that is closed, or receives a value, when the sequence may have changed since the call.
 	Changed() <-chan struct{}
 }

@@ -6,15 +6,17 @@ import (
 	"time"
 )
 
-// Target is where the output of one sink id goes. One goroutine uses it, but zombies elsewhere may use the same place at the same time.
+// Target is where the output of one sink id goes. Only one goroutine uses a Target, but zombie publishers elsewhere may write to
+// the same destination at the same time.
 type Target interface {
-	// Marker completes whatever an earlier commit has decided, and then reads the marker.
+	// Marker finishes any work that an earlier commit left pending, and then reads the marker.
 	Marker(ctx context.Context, s Sequence) (Found, error)
-	// Due returns how many of the waiting units to commit now, or 0 and when to ask again. If the flag urgent is set, it returns at
-	// least 1.
+	// Due returns how many of the waiting units to commit now. If it returns 0, `wait` is how long to wait before asking again. If
+	// `urgent` is set, Due returns at least 1.
 	Due(waiting []Unit, urgent bool) (units int, wait time.Duration)
-	// Commit writes the output, which may have no units, and the next marker: both or neither, and only if the marker is still the expected
-	// one (rule K2). Otherwise it returns [ErrRetry]. After any other error the outcome is unknown. Each call follows a call of Marker.
+	// Commit atomically writes the output, which may have no units, and the marker `next`. It writes only if the current marker is
+	// still `expected` (rule K2), and otherwise returns [ErrRetry]. After any other error the outcome is unknown. Each call follows
+	// a call of Marker.
 	Commit(ctx context.Context, expected Found, next Marker, out *Output) error
 	// Close releases the target's connections.
 	Close()
@@ -35,7 +37,7 @@ type Found struct {
 	MayExpire bool
 }
 
-// Fitting returns how many of the first units fit into a commit of this many bytes; at least 1.
+// Fitting returns how many leading units fit into a commit of the given size in bytes. The result is at least 1.
 func Fitting(units []Unit, bytes uint64) int {
 	n, size := 1, units[0].Size
 	for n < len(units) && units[n].Prev == units[n-1].ID && size+units[n].Size <= bytes {

@@ -23,7 +23,8 @@ type outsideSnapshot struct {
 	state snapshots.Wanted
 }
 
-// openOutside completes a source that has a path from its manifest. On success the caller closes r.outside.
+// openOutside fills in a source that is given by a path, using the manifest at that path. On success the caller must close
+// r.outside.
 func (r *Reader) openOutside(ctx context.Context, uid, name string) error {
 	s := &r.Source
 	snap, err := r.States.OpenSnapshot(ctx, s.Path)

@@ -56,8 +56,8 @@ func (p *page) fill(ctx context.Context, token string) error {
 	return nil
 }
 
-// add takes a stored row. The rows of a divided list or map are joined as far as the page goes. A divided value is read whole when
-// its head row is reached, because a part of it cannot be decoded.
+// add adds a stored row to the page. The rows of a divided list or map are joined, up to the end of the page. A divided value is
+// read whole when its head row is reached, because its parts cannot be decoded separately.
 func (p *page) add(ctx context.Context, row *internalv1.StateRow) error {
 	p.rowsLeft--
 	p.bytesLeft -= len(row.Key) + len(row.Value) + rowOverheadBytes
@@ -84,11 +84,11 @@ func (p *page) add(ctx context.Context, row *internalv1.StateRow) error {
 	return err
 }
 
-// A page token has a version, the order of the keys, and the key group and key of the last row. It names no subtask, so it survives a
-// rescale (rule F18).
+// A page token contains a version, the order of the keys, and the key group and key of the last row. It names no subtask, so it
+// survives a rescale (rule F18).
 const tokenVersion, tokenHeader = 2, 9
 
-// orderOf returns a number that is equal for states whose keys are in the same order.
+// orderOf returns a number that identifies the order of a state's keys. States with the same key order get the same number.
 func orderOf(v coordinator.StateView) uint32 {
 	if v.ByPartition {
 		return 0

@@ -21,7 +21,7 @@ import (
 const (
 	// parallelReads is how many subtasks one request reads at a time.
 	parallelReads = 16
-	// holderWait is how long a node that has the files of a checkpoint gets to answer.
+	// holderWait is how long to wait for an answer from a node that holds a checkpoint's files.
 	holderWait = time.Second
 	// rowOverheadBytes is the size of a row in a message without its key and value.
 	rowOverheadBytes = 16
@@ -33,13 +33,13 @@ type Reader struct {
 	States *hosting.States
 	Source coordinator.StateSource
 
-	// query and withExpired are as in ReadStateRequest.
+	// `query` and `withExpired` have the same meaning as in ReadStateRequest.
 	query, withExpired bool
-	// outside is the open snapshot of a source with a path.
+	// `outside` is the open snapshot, if the source is given by a path.
 	outside *outsideSnapshot
 }
 
-// Keys returns one row for each key. If mapKey is not nil, a map may lack its other entries.
+// Keys returns one row for each key. If mapKey is not nil, a returned map may omit all entries except the one for mapKey.
 func (r *Reader) Keys(ctx context.Context, keys [][]byte, mapKey []byte) ([]*internalv1.StateRow, error) {
 	asked := r.distribute(keys)
 	answers := make([][]*internalv1.StateRow, len(asked))
@@ -87,7 +87,7 @@ func (r *Reader) Keys(ctx context.Context, keys [][]byte, mapKey []byte) ([]*int
 
 func answerTooLarge() error { return failure.InvalidRequest("keys", hosting.ErrAnswerTooLarge.Error()) }
 
-// distribute returns for each subtask the indexes of the keys that it may have.
+// distribute returns, for each subtask, the indexes of the keys that the subtask may hold.
 func (r *Reader) distribute(keys [][]byte) [][]int {
 	asked := make([][]int, len(r.Source.Subtasks))
 	for at, key := range keys {
@@ -114,7 +114,7 @@ func (r *Reader) Page(ctx context.Context, st coordinator.SubtaskRange, at keyed
 	return a.Rows, keyedstate.Cursor{KeyGroup: a.NextKeyGroup, AfterKey: a.NextAfterKey != nil, Key: a.NextAfterKey}, a.Done, nil
 }
 
-// read completes a request for a subtask, and sends it to the right node.
+// read fills in the request q for a subtask, and sends it to the right node.
 func (r *Reader) read(ctx context.Context, st coordinator.SubtaskRange, q *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	q.SubtaskId, q.StateId, q.CheckpointId = st.ID, r.Source.StateID, r.Source.CheckpointID
 	q.Query, q.WithExpired = r.query, r.withExpired
@@ -127,7 +127,8 @@ func (r *Reader) read(ctx context.Context, st coordinator.SubtaskRange, q *inter
 	return r.readLive(ctx, q)
 }
 
-// readCheckpoint asks the nodes that have the files, and otherwise reads here (rule F15).
+// readCheckpoint sends the request to the nodes that hold the checkpoint's files, and falls back to reading on this node (rule
+// F15).
 func (r *Reader) readCheckpoint(ctx context.Context, q *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	var holders map[string]uint64
 	r.Node.Read(func(view *coordinator.View, _ *keyed.Store) { holders = view.Holders(q.SubtaskId) })
@@ -146,7 +147,7 @@ func (r *Reader) readCheckpoint(ctx context.Context, q *internalv1.ReadStateRequ
 	return r.States.Read(ctx, q)
 }
 
-// readLive asks the node that has the working state.
+// readLive sends the request to the node that holds the working state.
 func (r *Reader) readLive(ctx context.Context, q *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	var v coordinator.SubtaskView
 	r.Node.Read(func(view *coordinator.View, _ *keyed.Store) { v, _ = view.Subtask(q.SubtaskId) })

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// maxEntries bounds the keys of a query and the size of a page.
+	// maxEntries limits the number of keys in a query, and the number of entries in a page.
 	maxEntries  = 10_000
 	defaultPage = 1_000
-	// maxQueries is how many queries a node works on at a time. Another one waits for up to turnWait.
+	// maxQueries is how many queries a node works on at a time. Any further query waits for up to turnWait.
 	maxQueries = 64
 	turnWait   = 2 * time.Second
 	// queryTimeout is less than the ten seconds that clients give a node, so that they learn the cause of a delay.
@@ -37,7 +37,7 @@ func New(node *link.Node, states *hosting.States) *Service {
 	return &Service{node: node, states: states, turns: semaphore.NewWeighted(maxQueries)}
 }
 
-// request has the fields that typed and textual queries share.
+// `request` exposes the fields that typed and textual queries share.
 type request interface {
 	GetJob() string
 	GetOperatorUid() string
@@ -47,7 +47,7 @@ type request interface {
 	GetPageToken() string
 }
 
-// serve finds the state of a request and calls the function answer, possibly several times.
+// serve finds the state of a request and calls the function `answer`, possibly several times.
 func (s *Service) serve(ctx context.Context, r request, name string, answer func(context.Context, *state) error) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -72,7 +72,7 @@ func (s *Service) serve(ctx context.Context, r request, name string, answer func
 	})
 }
 
-// find looks a state up in a log that has every entry committed before the call (rule F14).
+// find looks up a state, after this node has applied every entry that was committed before the call (rule F14).
 func (s *Service) find(ctx context.Context, r request, name string) (q coordinator.QueriedState, err error) {
 	index, err := s.node.ReadIndex(ctx)
 	if err != nil || s.node.WaitApplied(ctx, index) != nil {
@@ -85,7 +85,8 @@ func (s *Service) find(ctx context.Context, r request, name string) (q coordinat
 	return q, err
 }
 
-// onNewest repeats a failed read if a newer checkpoint has completed meanwhile, because that may have deleted the files (rule F16).
+// onNewest repeats a failed read if a newer checkpoint has completed meanwhile, because the older checkpoint's files may then have
+// been deleted (rule F16).
 func onNewest(ctx context.Context, find func() (coordinator.QueriedState, error), read func(coordinator.QueriedState) error) error {
 	q, err := find()
 	if err != nil {

@@ -22,15 +22,15 @@ import (
 // state is the state that one query reads.
 type state struct {
 	request request
-	// operator, declared and keyType come from the job's specification.
+	// `operator`, `declared` and `keyType` come from the job's specification.
 	operator *holdfastv1.Operator
 	declared *holdfastv1.StateDescriptor
 	keyType  string
 	reader   Reader
 }
 
-// read returns the values of the given keys, or a page if there are no keys. The values are converted to the given descriptor,
-// which has no TTL.
+// read returns the values of the given keys, or a page if there are no keys. The values are converted to the descriptor `as`, which
+// has no TTL.
 func (s *state) read(ctx context.Context, as *holdfastv1.StateDescriptor, keys [][]byte, mapKey []byte) (*simplev1.QueryResponse, error) {
 	if err := s.check(as, len(keys), mapKey != nil); err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (s *state) check(as *holdfastv1.StateDescriptor, keys int, byEntry bool) er
 	return nil
 }
 
-// describe returns a text such as "map<string, int64>".
+// describe formats the type of a state, for example "map<string, int64>".
 func describe(d *holdfastv1.StateDescriptor) string {
 	kind := strings.ToLower(strings.TrimPrefix(d.Kind.String(), "STATE_KIND_"))
 	text := fmt.Sprintf("%s<%s>", kind, strings.TrimPrefix(d.MapKeyType+", "+d.Type, ", "))
@@ -83,17 +83,17 @@ func describe(d *holdfastv1.StateDescriptor) string {
 	return text
 }
 
-// converter turns stored values into those of an answer.
+// converter converts stored values to the form that a query returns.
 type converter struct {
-	// The converter restore turns values into the job's form, and the converter present turns that into the caller's form. Each is
-	// nil if no conversion is needed.
+	// `restore` converts stored values to the job's form, and `present` converts that form to the caller's. Each is nil if no
+	// conversion is needed.
 	restore, present *snapshots.Evolution
 	config           keyedstate.StateConfig
 	nowMs            int64
 	mapKey           []byte
 }
 
-// convert returns nil if the value has expired, or if the map lacks the requested entry.
+// convert converts one stored value. It returns nil if the value has expired, or if the map lacks the requested entry.
 func (c *converter) convert(key, value []byte) (_ []byte, err error) {
 	found := true
 	if c.restore != nil {
@@ -116,7 +116,7 @@ func (c *converter) convert(key, value []byte) (_ []byte, err error) {
 	return append([]byte{}, value...), nil
 }
 
-// misfit returns the status for stored bytes that do not fit their type, or nil if err is nil.
+// `misfit` returns the status for stored bytes that do not fit their type, or nil if err is nil.
 func misfit(key []byte, err error) error {
 	if err == nil {
 		return nil

@@ -42,7 +42,7 @@ func (s *Service) Text(ctx context.Context, r *holdfastv1.QueryRequest) (out *ho
 	return out, err
 }
 
-// textType returns the type by which keys are written as text. Messages are bytes.
+// textType returns the type that is used to write keys as text. Message types are treated as bytes.
 func textType(declared string) string {
 	if declared != "" && !values.Known(declared) {
 		return values.Bytes
@@ -106,7 +106,7 @@ func AsJSON(value any) (*structpb.Value, error) {
 	return structpb.NewValue(keepDigits(tree))
 }
 
-// keepDigits replaces the integers that a float64 might round by strings.
+// keepDigits converts integers to strings wherever a float64 might round them.
 func keepDigits(tree any) any {
 	switch v := tree.(type) {
 	case []any:

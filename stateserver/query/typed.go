@@ -28,14 +28,14 @@ func (t Typed) Query(ctx context.Context, r *simplev1.QueryRequest) (out *simple
 		return out, nil
 	}
 	for _, detail := range status.Convert(err).Details() {
-		if info, ok := detail.(*errdetails.ErrorInfo); ok { // clients of the simple mode have no code to decode it
-			_ = grpc.SetTrailer(ctx, metadata.Pairs("holdfast-reason", info.Reason)) // it fails only if the caller is gone
+		if info, ok := detail.(*errdetails.ErrorInfo); ok { // simple-mode clients have no code to decode the error details
+			_ = grpc.SetTrailer(ctx, metadata.Pairs("holdfast-reason", info.Reason)) // SetTrailer fails only if the caller is gone
 		}
 	}
 	return nil, err
 }
 
-// descriptorOf converts a declaration, without its TTL.
+// descriptorOf converts a state declaration to a descriptor, omitting the TTL.
 func descriptorOf(s *simplev1.State) *holdfastv1.StateDescriptor {
 	d := &holdfastv1.StateDescriptor{
 		Name: s.GetName(), Kind: holdfastv1.StateKind(holdfastv1.StateKind_value[s.GetKind().String()]),

@@ -20,7 +20,7 @@ import (
 
 const (
 	descriptionPath = "/api/openapi.json"
-	// operationsPath is followed by an id that has a slash.
+	// operationsPath is the path prefix of operations. The operation ID that follows it contains a slash.
 	operationsPath = "/api/v1/operations/"
 )
 
@@ -64,7 +64,7 @@ func (a *ownAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r = r.Clone(withQuery(r.Context(), r.URL.Query()))
-	r.URL.RawPath = r.URL.EscapedPath() // without it the gateway would unescape twice
+	r.URL.RawPath = r.URL.EscapedPath() // without RawPath the gateway would unescape twice
 	if id, ok := strings.CutPrefix(r.URL.Path, operationsPath); ok {
 		r.URL.RawPath = operationsPath + url.PathEscape(id)
 	}

@@ -17,7 +17,8 @@ const (
 	streamType = "application/x-ndjson"
 )
 
-// maxJSONBytes limits one message of a request. It fits the largest message that a node accepts, in base64.
+// maxJSONBytes limits the size of one message in a request. It is large enough for the largest message that a node accepts, in
+// base64.
 const maxJSONBytes = 8 << 20
 
 // codec is the API's JSON encoding. It uses the field names of the protos and writes zero values. An unknown field is an error.
@@ -30,8 +31,8 @@ func newCodec() codec {
 // StreamContentType implements [runtime.StreamContentType].
 func (codec) StreamContentType(any) string { return streamType }
 
-// NewDecoder implements [runtime.Marshaler]. The gateway passes the body of the request, which the port has made an [intake.Body].
-// The limit applies to each message, so a stream may be of any length.
+// NewDecoder implements [runtime.Marshaler]. The gateway passes in the request body, which the REST port has wrapped in an
+// [intake.Body]. The limit applies to each message, so a stream may be of any length.
 func (c codec) NewDecoder(r io.Reader) runtime.Decoder {
 	return runtime.DecoderFunc(func(v any) error {
 		body, isBody := r.(*intake.Body)

@@ -45,7 +45,7 @@ func (c checkedConn) NewStream(ctx context.Context, d *grpc.StreamDesc, method s
 	return answers{s}, nil
 }
 
-// answers is a server stream, which has one request.
+// `answers` wraps a server-streaming call, which has one request and many responses.
 type answers struct{ grpc.ClientStream }
 
 // SendMsg implements [grpc.ClientStream].
@@ -90,7 +90,7 @@ func checkQuery(ctx context.Context, request any) error {
 	return nil
 }
 
-// hasField follows a path such as state.checkpoint_id.
+// hasField reports whether m has the field at the given path, such as state.checkpoint_id.
 func hasField(m protoreflect.MessageDescriptor, path string) bool {
 	for name := range strings.SplitSeq(path, ".") {
 		if m == nil {

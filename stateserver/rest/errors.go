@@ -28,7 +28,7 @@ func (*ownAPI) Refuse(w http.ResponseWriter, httpStatus int, message string) {
 // Fail implements api.
 func (*ownAPI) Fail(w http.ResponseWriter, err error) { writeError(w, err) }
 
-// writeError answers with the error of a call.
+// writeError writes the HTTP response for a call that failed with err.
 func writeError(w http.ResponseWriter, err error) {
 	st := status.Convert(err)
 	writeStatus(w, httpstatus.Of(st), st)

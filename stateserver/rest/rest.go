@@ -19,11 +19,11 @@ import (
 
 // Node is the part of a node that the REST port depends on.
 type Node interface {
-	// Local must make its calls for the caller of [access.WithCredentials].
+	// Local returns an in-process connection. Its calls must run as the caller set by [access.WithCredentials].
 	Local() grpc.ClientConnInterface
-	// ScreenREST returns a status unless the caller is known.
+	// ScreenREST returns an error status unless the caller is known.
 	ScreenREST(ctx context.Context, c access.Credentials) error
-	// Gate limits the node's memory for requests.
+	// Gate returns the gate that limits the node's memory for requests.
 	Gate() *intake.Gate
 }
 
@@ -39,9 +39,9 @@ func New(node Node) (http.Handler, error) {
 // api is one of the APIs of the port.
 type api interface {
 	http.Handler
-	// Refuse answers with an error in the form that clients of this API read.
+	// Refuse writes an error response in the format that clients of this API expect.
 	Refuse(w http.ResponseWriter, httpStatus int, message string)
-	// Fail answers with the status of a call, in the same form.
+	// Fail writes the status of a failed call, in the same format as Refuse.
 	Fail(w http.ResponseWriter, err error)
 }
 
@@ -50,7 +50,8 @@ type port struct {
 	own, flink api
 }
 
-// draining discards the rest of the request body before it sends an error, so that the client can read the response.
+// `draining` is a response writer that discards the rest of the request body before it sends an error, so that the client can read
+// the response.
 type draining struct {
 	http.ResponseWriter
 	body *intake.Body
@@ -65,7 +66,7 @@ func (w draining) WriteHeader(code int) {
 	w.ResponseWriter.WriteHeader(code)
 }
 
-// Unwrap is for [http.ResponseController].
+// Unwrap returns the underlying writer, for use by [http.ResponseController].
 func (w draining) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // ServeHTTP implements [http.Handler].
@@ -102,15 +103,16 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to.ServeHTTP(w, r)
 }
 
-// refusal returns the status and the reason for a request that must not reach an API, or 0. A browser presents the user's
-// certificate and reaches the user's loopback ports on behalf of any page, so every request that a page could have sent is refused.
+// refusal returns the status and the reason for a request that must not reach an API, or 0 for an acceptable request. A browser
+// presents the user's certificate and reaches the user's loopback ports on behalf of any web page, so every request that a page
+// could have sent is refused.
 func refusal(r *http.Request) (httpStatus int, why string) {
 	if origin := r.Header.Get("Origin"); origin != "" {
 		if u, err := url.Parse(origin); err != nil || u.Host != r.Host {
 			return http.StatusForbidden, "this API does not answer web pages of another origin"
 		}
 	}
-	// A page can send POST without a preflight request, but not with this content type. PUT and PATCH need a preflight request,
+	// A web page can send POST without a preflight request, but not with this content type. PUT and PATCH need a preflight request,
 	// which is refused.
 	if r.Method == http.MethodPost && !isJSON(r.Header.Get("Content-Type")) {
 		return http.StatusUnsupportedMediaType, "POST needs the header Content-Type: application/json, also without a body"

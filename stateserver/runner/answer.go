@@ -14,7 +14,7 @@ type answerReader struct {
 	checker
 	batch *rounds.Batch
 	to    rounds.Effects
-	// emitted counts the records on outputs that some step reads.
+	// `emitted` counts the records on outputs that some step reads.
 	emitted int
 }
 
@@ -36,7 +36,8 @@ func (a *answerReader) take(m *simplev1.Answer) error {
 	return a.failed("S11", a.postponed(m))
 }
 
-// postponed takes back the records that the program has left out. The first record of a call cannot be among them, so each call makes progress.
+// `postponed` takes back the records that the program left unprocessed. The first record of a call cannot be postponed, so each
+// call makes progress.
 func (a *answerReader) postponed(m *simplev1.Answer) error {
 	previous := uint32(0)
 	for _, row := range m.GetPostponed() {
@@ -57,7 +58,7 @@ func (a *answerReader) postponed(m *simplev1.Answer) error {
 	return nil
 }
 
-// failed returns the error from applying a part of the answer. If that part broke a rule, it ends the session instead.
+// `failed` returns the error from applying a part of the answer. If that part broke a rule, `failed` ends the session instead.
 func (a *answerReader) failed(rule string, err error) error {
 	if a.err != nil {
 		return a.breaks(rule, a.err)
@@ -65,7 +66,7 @@ func (a *answerReader) failed(rule string, err error) error {
 	return err
 }
 
-// keyCount returns the number of keys of the call.
+// keyCount returns the number of keys in the call.
 func (a *answerReader) keyCount() int {
 	if !a.batch.Keyed {
 		return 0
@@ -188,8 +189,8 @@ func (a *answerReader) checkKeys(keys cells, u *use) {
 	}
 }
 
-// The method more returns a function that reads the rarely used columns, one record per call. It returns nil if the output has none
-// of them.
+// `more` returns a function that reads the rarely used columns, one record per call. It returns nil if the output has none of those
+// columns.
 func (a *answerReader) more(records *simplev1.Records, u *use) func(i int) *rounds.More {
 	n, partitions, times := int(records.GetCount()), records.GetPartitions(), records.GetTimestamps()
 	headers, topics := a.column("headers", records.GetHeaders(), n), a.column("topics", records.GetTopics(), n)

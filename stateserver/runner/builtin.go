@@ -37,7 +37,8 @@ func (b *planner) builtIn(step rounds.Step, op *simplev1.BuiltIn, arguments []ch
 	return []*stream{b.graph.Settle(step, out)}, nil
 }
 
-// submittedBuiltIn adds a built-in operator of a job that the program has submitted itself. The job's specification describes it.
+// submittedBuiltIn adds a built-in operator of a job that the program has submitted itself. The job's specification describes the
+// operator.
 func (b *planner) submittedBuiltIn(uid string) error {
 	operators := b.submitted.GetOperators()
 	i := slices.IndexFunc(operators, func(o *holdfastv1.Operator) bool { return o.GetUid() == uid && o.GetBuiltIn() != nil })

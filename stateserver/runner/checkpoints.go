@@ -9,11 +9,11 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// impliedInterval is the time between checkpoints in a job that needs them and has set none.
+// impliedInterval is the time between checkpoints in a job that needs checkpoints but has set no interval.
 const impliedInterval = "10 s"
 
 // configure reads the settings of a program. Flink runs at-least-once sinks and operator state without checkpoints, and loses
-// records and state at a failure. Here such a job gets checkpoints.
+// records and state at a failure. Holdfast enables checkpoints for such a job instead.
 func configure(from config.Sources, plan *simplev1.Plan, log *slog.Logger) *config.Result {
 	given := config.Load(from)
 	if given.Config.Job.Checkpointing.Interval > 0 || len(given.Problems) > 0 || !slices.ContainsFunc(plan.GetSteps(), needsCheckpoints) {

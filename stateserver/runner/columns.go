@@ -13,7 +13,7 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// cells reads a validated column row by row. Every row of an absent column is null.
+// `cells` reads a validated column row by row. Every row of an absent column is null.
 type cells struct {
 	data    []byte
 	lengths []int32
@@ -44,14 +44,14 @@ func (c *checker) fail(format string, args ...any) {
 	}
 }
 
-// numbers checks that a column of numbers is empty or has one value for each row.
+// `numbers` checks that a column of numbers is empty or has one value for each row.
 func (c *checker) numbers(name string, has, rows int) {
 	if has != 0 && has != rows {
 		c.fail("the column %s has %d rows, but must have %d", name, has, rows)
 	}
 }
 
-// indexes checks that all indexes in a column are below a limit.
+// `indexes` checks that all indexes in a column are less than `below`.
 func (c *checker) indexes(name string, indexes []uint32, below int) {
 	for _, i := range indexes {
 		if int(i) >= below {
@@ -61,7 +61,7 @@ func (c *checker) indexes(name string, indexes []uint32, below int) {
 	}
 }
 
-// column checks a column of byte strings. A column without lengths is absent.
+// `column` checks a column of byte strings. A column without lengths is absent.
 func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
 	c.numbers(name, len(column.GetLengths()), rows)
 	sum := 0
@@ -83,14 +83,14 @@ func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
 	return cells{}
 }
 
-// size checks that a value has the fixed size of its type. A size of 0 allows any.
+// `size` checks that a value has the fixed size of its type. If `bytes` is 0, any size is allowed.
 func (c *checker) size(what string, value []byte, bytes int) {
 	if bytes != 0 && len(value) != bytes {
 		c.fail("%s has %d bytes, but its type needs %d", what, len(value), bytes)
 	}
 }
 
-// elements splits a list or a map into its elements, and checks that its values have the given size.
+// `elements` splits a list or a map into its elements, and checks that its values have the given size.
 func (c *checker) elements(list []byte, isMap bool, bytes int) (all [][]byte) {
 	for len(list) > 0 && c.err == nil {
 		e, rest, err := statevalue.NextElement(list, false)
@@ -122,7 +122,7 @@ func sortedMap(elements [][]byte) (m []byte) {
 	return m
 }
 
-// nullLength stands for null among headers.
+// nullLength is the length that stands for null in encoded headers.
 const nullLength = math.MaxUint32
 
 func appendNullable(dst, element []byte) []byte {
@@ -141,7 +141,7 @@ func appendHeaders(dst []byte, headers []source.Header) []byte {
 
 var errHeaders = errors.New("headers must be a list of alternating names and values")
 
-// eachHeader reads what appendHeaders has written.
+// eachHeader calls `take` for each header in a list that appendHeaders wrote.
 func eachHeader(list []byte, take func(name, value []byte)) error {
 	for len(list) > 0 {
 		name, rest, err := statevalue.NextElement(list, false)

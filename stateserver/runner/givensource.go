@@ -9,7 +9,7 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// The type given is a source whose records are part of the plan. It has one split, whose offsets are the indexes of the records.
+// `given` is a source whose records are part of the plan. It has one split, whose offsets are the indexes of the records.
 type given []source.Entry
 
 const givenTopic = "given"
@@ -54,7 +54,7 @@ func (g given) Open(_ context.Context, options source.OpenOptions) (source.Reade
 	return r, nil
 }
 
-// givenReader reads the split, or nothing in a subtask that has none.
+// givenReader reads the single split of a `given` source. In a subtask without that split, it reads nothing.
 type givenReader struct {
 	all       given
 	splits    int

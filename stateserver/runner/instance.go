@@ -10,28 +10,28 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// function is a step that the program implements.
+// `function` is a step that the program implements.
 type function struct {
 	*simplev1.Function
 	session *session
 	step    uint32
 	uses    map[uint32]*use
-	// timestamps is set if the function's calls include timestamps.
+	// `timestamps` is set if the function's calls include timestamps.
 	timestamps bool
-	// folds is set if the function builds the accumulators of a window.
+	// `folds` is set if the function builds the accumulators of a window.
 	folds bool
-	// accumulates is set if the function is called for a window with accumulators (rule S21).
+	// `accumulates` is set if the function is called for a window with accumulators (rule S21).
 	accumulates bool
 }
 
-// instance is a function in one attempt. It implements rounds.Instance.
+// `instance` represents a function within one attempt. It implements rounds.Instance.
 type instance struct {
 	*function
 	number uint32
 	jobID  string
-	// samples is nil unless the program reports.
+	// `samples` is nil unless the program sends reports.
 	samples *probe.Samples
-	// leftOut lists the lists and maps that were left out of the current call. The field reader reads them on demand.
+	// leftOut identifies the list and map states that were left out of the current call. `reader` reads them on demand.
 	leftOut []rounds.StateOfKey
 	reader  rounds.Effects
 	// The columns are reused from call to call.
@@ -74,7 +74,7 @@ func (in *instance) Close() error {
 	return nil // instances end with their stream
 }
 
-// call calls the program, and passes each message of the answer to the function take, unless the answer is a failure.
+// `call` calls the program, and passes each message of the answer to `take`, unless the answer is a failure.
 func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) error {
 	c.Instance, c.Step = in.number, in.step
 	return in.session.call(in.jobID, c, in.read, func(parts []*simplev1.Answer) error {
@@ -96,7 +96,7 @@ func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) er
 	})
 }
 
-// read answers a read of the program in the middle of a call.
+// `read` answers a read request that the program sends in the middle of a call.
 func (in *instance) read(r *simplev1.Read) {
 	of := rounds.StateOfKey{State: int(r.GetState()), Key: int(r.GetKeyIndex())}
 	if !slices.Contains(in.leftOut, of) || r.MapKey != nil && in.GetStates()[of.State].GetKind() != simplev1.StateKind_STATE_KIND_MAP {
@@ -112,7 +112,7 @@ func (in *instance) read(r *simplev1.Read) {
 	in.session.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Found{Found: found}})
 }
 
-// The method breaks ends the session because an answer has broken a rule.
+// `breaks` ends the session because an answer has broken a rule.
 func (in *instance) breaks(rule string, err error) error {
 	in.session.end(violation(rule, "an answer of step %d: %v", in.step, err))
 	return errGone
@@ -183,7 +183,8 @@ func (in *instance) dropLarge() {
 	}
 }
 
-// emitsOneEach reports whether the answer to a batch must have exactly one record for each of its records, in their order.
+// emitsOneEach reports whether the answer to a batch must contain exactly one record for each record of the batch, in the same
+// order.
 func (in *instance) emitsOneEach(b *rounds.Batch) bool { return in.folds || in.accumulates && !b.Keyed }
 
 // notOneEach ends the session for an answer that should have had one record for each record of the call.
@@ -195,7 +196,7 @@ func (in *instance) notOneEach() error {
 		"if the call has keys"))
 }
 
-// records builds the columns of a batch. It leaves out columns that no row uses.
+// `records` builds the columns of a batch. It leaves out columns that no row uses.
 func (in *instance) records(b *rounds.Batch) *simplev1.Records {
 	in.values.Reset()
 	keys, has := false, rounds.Has(0)
@@ -224,7 +225,7 @@ func (in *instance) records(b *rounds.Batch) *simplev1.Records {
 	return out
 }
 
-// addMore adds the columns that few rows have.
+// addMore adds the columns that few rows use.
 func (in *instance) addMore(out *simplev1.Records, rows []row, has rounds.Has) {
 	each := func(wanted rounds.Has, take func(*rounds.More)) {
 		for i := 0; has&wanted != 0 && i < len(rows); i++ {

@@ -51,8 +51,8 @@ func writeOffsets(properties map[string]string, prefix string, o *simplev1.Offse
 
 var guarantees = map[string]sink.DeliveryGuarantee{"": sink.None, "none": sink.None, "at-least-once": sink.AtLeastOnce, "exactly-once": sink.ExactlyOnce}
 
-// kafkaSink returns the sink of a KafkaSink, and the function that applies its format. That function is nil if the sink has no format, or
-// if the publisher applies the format.
+// kafkaSink returns the sink that k describes, and the function that applies the sink's format. That function is nil if the sink
+// has no format, or if the publisher applies the format.
 func (b *planner) kafkaSink(k *simplev1.KafkaSink) (sink.Sink, connector.Encode, error) {
 	guarantee, known := guarantees[k.GetGuarantee()]
 	topics := k.GetTopics()

@@ -12,12 +12,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// leaveAfter is how long a program stays at a node that has sent one of its slots away, so that the other slots can finish the
-// same checkpoint.
+// leaveAfter is how long a program stays at a node that has sent one of the program's slots away, so that the program's other slots
+// can finish the same checkpoint.
 const leaveAfter = 500 * time.Millisecond
 
-// link connects the engine to the node for one session. It implements job.Embedder. When a Go program would switch to another node,
-// the link ends the session, so that the program in the simple mode switches too.
+// `link` connects the engine to the node for one session. It implements job.Embedder. When a Go program would switch to another
+// node, the link ends the session, so that the program in the simple mode switches too.
 type link struct{ *session }
 
 // Dial implements job.Embedder. The node checks each call against the permissions of the program.
@@ -42,7 +42,7 @@ func (l link) Submitted(err error) {
 	l.beat(false)
 }
 
-// AttachFailed implements job.Embedder. Once a slot has been welcomed, the slots report problems of the node.
+// AttachFailed implements job.Embedder. Once a slot has been welcomed, the slots report the node's problems themselves.
 func (l link) AttachFailed(err error) {
 	if !l.welcomed.Load() {
 		l.leaveFor(err)
@@ -65,7 +65,7 @@ func (l link) Refused(address string, err error) {
 	}
 }
 
-// SentAway implements slot.Embedder. If this node is draining, it ends the session.
+// SentAway implements slot.Embedder. If this node is draining, SentAway ends the session.
 func (l link) SentAway(address, why string) error {
 	if address != job.ThisNode {
 		return nil
@@ -79,7 +79,7 @@ func (l link) SentAway(address, why string) error {
 	return err
 }
 
-// leaveFor ends the session if err means that this node is unavailable or overloaded, so that the program tries another one.
+// leaveFor ends the session if err means that this node is unavailable or overloaded, so that the program tries another node.
 func (x *session) leaveFor(err error) {
 	switch reason, _ := slot.ReasonOf(err); {
 	case reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED:

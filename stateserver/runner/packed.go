@@ -10,14 +10,14 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// The numbers of the fields in simple.proto.
+// These are field numbers from simple.proto.
 const lengthsField, keyIndexesField protowire.Number = 2, 9
 
-// packer encodes the lengths and key indexes of a call, because the library would measure them twice before it writes them. They
-// become unknown fields of their messages, which gives the same bytes on the wire.
+// packer encodes the lengths and key indexes of a call, because the protobuf library would compute their size twice before writing
+// them. The encoded columns become unknown fields of their messages, which gives the same bytes on the wire.
 type packer struct{ fields, numbers []byte }
 
-// reset begins another call.
+// reset prepares the packer for the next call.
 func (p *packer) reset() { p.fields = p.fields[:0] }
 
 func (p *packer) column(c *rounds.Column) *simplev1.Column {

@@ -19,7 +19,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Bounds of a plan.
+// These constants limit the size of a plan.
 const (
 	maxSteps, maxInputs   = 1000, 4000
 	maxOutputs, maxStates = 256, 256
@@ -40,31 +40,31 @@ type planner struct {
 	plan    *simplev1.Plan
 	env     *job.Environment
 	graph   *rounds.Graph
-	// attached collects the functions of a plan that attaches to the job of another program.
+	// `attached` collects the functions of a plan that attaches to the job of another program.
 	attached *job.Attached
-	// job is the job's name, which decides which secrets it may use.
+	// `job` is the job's name, which determines the secrets that the job may use.
 	job string
-	// submitted is the specification of the job if the program has submitted it itself.
+	// `submitted` is the job's specification, if the program submitted the job itself.
 	submitted *holdfastv1.JobSpec
-	// The fields outputs and uses are indexed by step, and then by the number of the output.
+	// `outputs` and `uses` are indexed by step, and then by the number of the output.
 	outputs [][]*stream
 	uses    []map[uint32]*use
-	// folds lists the steps that windows name as their fold.
+	// `folds` lists the steps that windows name as their fold.
 	folds []int
 }
 
-// The type use describes what the steps that read an output need from its records.
+// `use` describes what the steps that read an output need from that output's records.
 type use struct {
 	// keyTypes lists the key types of the keyed inputs that read the output.
 	keyTypes      []string
 	kafka, custom bool
-	// takers are the uids of the steps that the output's values reach. The flag kept is set if the node may look at the values, or
+	// `takers` lists the uids of the steps that the output's values reach. `kept` is set if the node may look at the values, or
 	// keep them beyond a round.
 	takers []string
 	kept   bool
 }
 
-// run builds the job of a plan, and works for it until ctx ends.
+// run builds the job of a plan, and runs that job until ctx ends.
 func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 	if err := checkPlan(plan); err != nil {
 		return refusal{fmt.Errorf("the plan cannot run: %w", err)}
@@ -142,7 +142,7 @@ func checkPlan(plan *simplev1.Plan) error {
 	return nil
 }
 
-// options returns the program's description of its process.
+// `options` returns the program's description of its process.
 func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	variables := plan.GetEnvironment()
 	from := config.Sources{Reader: config.ForProgram, Program: plan.GetSettings()}
@@ -166,7 +166,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	}
 }
 
-// eachStep calls the function add for each step, and names the step in any error.
+// eachStep calls `add` for each step, and names the step in any error.
 func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Step) error) error {
 	for i, s := range b.plan.GetSteps() {
 		step := rounds.Step{
@@ -180,7 +180,7 @@ func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Ste
 	return nil
 }
 
-// build makes the graph of a job.
+// build creates the graph of a job.
 func (b *planner) build() error {
 	b.env.MaxParallel = int(b.plan.GetMaxParallelism())
 	b.env.Withdrawals = b.plan.GetWithdrawals()
@@ -204,7 +204,7 @@ func (b *planner) build() error {
 	})
 }
 
-// setPolicy gives a step its own action for records that fail.
+// setPolicy sets a step's own policy for records that fail.
 func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
 	var action chain.ErrorAction
 	var d durations
@@ -256,7 +256,7 @@ func (b *planner) noteUses(i int, s *simplev1.Step, step rounds.Step) error {
 	return nil
 }
 
-// noteTaker notes that step s, which has the given uid, takes an output.
+// noteTaker notes that step s, which has the given uid, reads the output that u describes.
 func (b *planner) noteTaker(u *use, in *simplev1.Input, s *simplev1.Step, uid string) {
 	w := s.GetWindow()
 	passesOn := s.GetFunction() != nil && !s.GetFunction().GetSink() && !s.GetFunction().GetTimers() // records may wait for timers
@@ -272,7 +272,7 @@ func (b *planner) noteTaker(u *use, in *simplev1.Input, s *simplev1.Step, uid st
 	}
 }
 
-// step adds a step to the graph, and returns its outputs.
+// `step` adds a step to the graph, and returns its outputs.
 func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, error) {
 	if slices.Contains(b.folds, i) { // a fold is part of its window, not an operator of its own
 		return nil, checkFold(s)
@@ -313,7 +313,7 @@ func isKeyed(in *simplev1.Input) bool {
 
 func keyType(in *simplev1.Input) string { return cmp.Or(in.GetKeyType(), "bytes") }
 
-// arguments returns the streams that a step takes: none, one or two.
+// `arguments` returns the streams that a step takes: none, one or two.
 func (b *planner) arguments(s *simplev1.Step) (arguments []chain.Input[row], err error) {
 	var inputs [2][]*simplev1.Input
 	for _, in := range s.GetInputs() {
@@ -338,7 +338,7 @@ func (b *planner) arguments(s *simplev1.Step) (arguments []chain.Input[row], err
 	return arguments, nil
 }
 
-// argument returns the union of some inputs.
+// `argument` returns the union of the given inputs.
 func (b *planner) argument(inputs []*simplev1.Input) (chain.Input[row], error) {
 	first := inputs[0]
 	var parts []*stream

@@ -27,7 +27,7 @@ func (b *planner) programSource(i int, uid string, p *simplev1.ProgramSource) (s
 	return src, d.err
 }
 
-// splits asks the program for the splits of a source.
+// `splits` asks the program for the splits of a source.
 func (f *function) splits(context.Context) ([]string, error) {
 	var names []string
 	err := (&instance{function: f}).call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_SPLITS}, func(a *simplev1.Answer) error {
@@ -37,7 +37,7 @@ func (f *function) splits(context.Context) ([]string, error) {
 	return names, err
 }
 
-// pages is the instance of a source in one attempt.
+// `pages` is the instance of a source in one attempt.
 type pages struct{ *instance }
 
 // Read implements cursorsource.Pages.

@@ -11,16 +11,16 @@ import (
 // reportEvery is how often a program is asked for a report.
 const reportEvery = time.Second
 
-// The type reports says where the reports of a program go. The session's mu guards it.
+// `reports` routes the reports of a program. The session's mu guards it.
 type reports struct {
-	// The flag wanted is set if the program sends reports. The flag asked is set while a report is awaited.
+	// `wanted` is set if the program sends reports. `asked` is set while the session waits for a report.
 	wanted, asked bool
-	// instances holds the instances by number.
+	// `instances` holds the instances by number.
 	instances map[uint32]*probe.Remote
 	log       *probe.Log
 }
 
-// askForReport asks the program for a report, unless it still owes one.
+// askForReport asks the program for a report, unless an earlier request is still unanswered.
 func (x *session) askForReport() {
 	var ask bool
 	x.change(func() { ask, x.reports.asked = x.reports.wanted && !x.reports.asked, x.reports.wanted })
@@ -29,7 +29,7 @@ func (x *session) askForReport() {
 	}
 }
 
-// reported passes a report on to the slots, whose heartbeats carry it to their hosts.
+// `reported` passes a report on to the slots, whose heartbeats carry it to their hosts.
 func (x *session) reported(r *simplev1.Report) {
 	byInstance := map[uint32][]*simplev1.FunctionReport{}
 	for _, f := range r.GetFunctions() {
@@ -48,7 +48,7 @@ func (x *session) reported(r *simplev1.Report) {
 	}
 }
 
-// startReports connects the instance with the probe of its attempt, if the program reports.
+// startReports connects the instance with the probe of its attempt, if the program sends reports.
 func (in *instance) startReports(at rounds.Place) {
 	in.session.change(func() {
 		if r := &in.session.reports; r.wanted && at.Probe != nil {
@@ -61,8 +61,8 @@ func (in *instance) stopReports() {
 	in.session.change(func() { delete(in.session.reports.instances, in.number) })
 }
 
-// sampling asks for samples in a call while somebody peeks. It returns a function that wraps the function take and also keeps the
-// samples. The function take may be nil.
+// `sampling` requests samples in the call c while a user is peeking. It returns a wrapper around `take` that also keeps the
+// samples. `take` may be nil.
 func (in *instance) sampling(c *simplev1.Call, b *rounds.Batch, take func(*simplev1.Answer) error) func(*simplev1.Answer) error {
 	if in.samples != nil {
 		c.Peeks = in.samples.Wanted()

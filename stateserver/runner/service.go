@@ -1,5 +1,5 @@
-// Package runner is the node's side of the simple mode (docs/simple-mode.md): it builds the job of a plan with the Go engine, runs it
-// inside the node, and calls the program for its functions. DESIGN.md has the reasons.
+// Package runner is the node's side of the simple mode (docs/simple-mode.md): it builds the job of a plan with the Go engine, runs
+// it inside the node, and calls the program to run the program's functions. DESIGN.md explains the design.
 package runner
 
 import (
@@ -27,15 +27,16 @@ import (
 // Node is the runner's view of its node. Each ctx derives from the context of a program's stream, and the node acts with that
 // program's permissions.
 type Node interface {
-	// DialFor connects to the node itself if address is empty, and otherwise to the operator service of the node with that client
+	// DialFor connects to the node itself if `address` is empty, and otherwise to the operator service of the node with that client
 	// address. The connection breaks when ctx ends.
 	DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error)
-	// MayRun returns a gRPC status unless the caller may run the named job. The stream ends if the caller later loses that permission.
+	// MayRun returns a gRPC error unless the caller may run the named job. The stream ends if the caller later loses that
+	// permission.
 	MayRun(ctx context.Context, job string) error
-	// Source returns a source of one of the node's connectors. Its errors are a gRPC status if the job may not use the source's places,
-	// and another error if the specification is invalid.
+	// Source returns a source of one of the node's connectors. It returns a gRPC error if the job may not use the source's
+	// locations, and an ordinary error if the specification is invalid.
 	Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error)
-	// MayUse returns a gRPC status unless the job may use the places, and the secrets that the properties refer to.
+	// MayUse returns a gRPC error unless the job may use the locations in `places` and the secrets that `properties` refers to.
 	MayUse(ctx context.Context, job string, properties map[string]string, places ...connector.Place) error
 	// Connectors returns the node's connectors.
 	Connectors() *connector.Table
@@ -45,9 +46,9 @@ type Node interface {
 type Config struct {
 	// Node returns the node. It is called for each stream, because the service is created before its node.
 	Node func() Node
-	// Memory is charged for working copies and answers. If it is nil, there is no limit.
+	// Memory is the budget that is charged for working copies and answers. If it is nil, there is no limit.
 	Memory *budget.Budget
-	// HeartbeatInterval and SessionTimeout are those of the full protocol.
+	// HeartbeatInterval and SessionTimeout have the same meaning as in the full protocol.
 	HeartbeatInterval, SessionTimeout time.Duration
 	// Logger is the node's logger. Messages about a job go to the job's program instead.
 	Logger *slog.Logger
@@ -59,10 +60,11 @@ type Service struct {
 	cfg Config
 }
 
-// New makes the service.
+// New creates the service.
 func New(cfg Config) *Service { return &Service{cfg: cfg} }
 
-// planTimeout is how long a stream may take to send its plan. endTimeout is how long it may take to accept its last message.
+// planTimeout is how long a stream may take to send its plan. endTimeout is how long the program may take to accept its last
+// message.
 const planTimeout, endTimeout = 10 * time.Second, 5 * time.Second
 
 // Run implements [simplev1.SimpleServiceServer].
@@ -110,7 +112,7 @@ func (s *Service) execute(x *session, plan *simplev1.Plan) {
 	x.end(ending{endOf(err)})
 }
 
-// ending is the cause of a session that ends with an End message. Any other cause becomes the status of the stream, and the program
+// `ending` is the cause for ending a session with an End message. Any other cause becomes the status of the stream, and the program
 // reconnects to another node.
 type ending struct{ *simplev1.End }
 
@@ -134,10 +136,10 @@ func violation(rule, format string, args ...any) ending {
 	}}
 }
 
-// refusal says that a plan can never run.
+// `refusal` is the error for a plan that can never run.
 type refusal struct{ error }
 
-// Unwrap is for errors.Is and errors.As.
+// Unwrap returns the underlying error, for errors.Is and errors.As.
 func (r refusal) Unwrap() error { return r.error }
 
 // endOf converts the error that a job returned into the End message for its program.
@@ -166,7 +168,7 @@ func endOf(err error) *simplev1.End {
 // maxText limits the length of a text in one message.
 const maxText = 16 << 10
 
-// text returns a string in a form that a message can carry: valid UTF-8 of limited length.
+// `text` returns s in a form that a message can carry: valid UTF-8 of limited length.
 func text(s string) string {
 	if len(s) > maxText {
 		s = s[:maxText] + " ..."

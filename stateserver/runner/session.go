@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// maxAnswerBytes limits the answers that a stream has sent and the node has not processed. partBytes is the overhead that each
-	// message of an answer counts for.
+	// maxAnswerBytes limits the total size of the answers that a stream has sent but the node has not yet processed. partBytes is
+	// the overhead that is counted for each message of an answer.
 	maxAnswerBytes, partBytes = 256 << 20, 512
 	// chargedBytes is the size from which an answer counts against the node's memory budget.
 	chargedBytes = 256 << 10
@@ -32,18 +32,18 @@ const (
 	lookEvery = 250 * time.Millisecond
 )
 
-// session is one stream of a program.
+// session holds the state of one stream from a program.
 type session struct {
 	cfg    Config
 	stream grpc.BidiStreamingServer[simplev1.RunRequest, simplev1.RunResponse]
-	// ctx ends with the session. The context working ends then too, and also when the program asks to stop.
+	// ctx ends with the session. `working` ends then too, and also when the program asks to stop.
 	ctx, working context.Context
 	end          context.CancelCauseFunc
 	stop         context.CancelFunc
 	log          *slog.Logger
 	lines        chan *simplev1.Log
 	instances    atomic.Uint32
-	// welcomed is set once a host has accepted one of the session's slots.
+	// `welcomed` is set once a host has accepted one of the session's slots.
 	welcomed atomic.Bool
 
 	// sendMu serializes sends, and guards the heartbeat that was sent last.
@@ -58,21 +58,21 @@ type session struct {
 	ticket    ticket
 	addresses []string
 	ready     func() bool
-	// job is the name of the job, and admitted is set if its last submission was accepted.
+	// `job` is the name of the job. `admitted` is set if the job's last submission was accepted.
 	job      string
 	admitted bool
 	reports  reports
 }
 
-// openCall is a call of the program that waits for its answer.
+// openCall is a call to the program that has not been answered yet.
 type openCall struct {
 	parts []*simplev1.Answer
 	bytes int
 	done  chan struct{}
-	// reads holds the read request whose answer the program is waiting for.
+	// `reads` holds the read request whose answer the program is waiting for.
 	reads chan *simplev1.Read
-	// The field job names the job that is charged for a large answer. The session's mu guards the field memory. If the node has no
-	// room, parts of the answer are dropped and err says so.
+	// `job` names the job that is charged for a large answer. The session's mu guards `memory`. If the node has no room, parts of
+	// the answer are dropped and `err` is set.
 	job    string
 	memory *budget.Account
 	err    error
@@ -86,7 +86,7 @@ func newSession(cfg Config, stream grpc.BidiStreamingServer[simplev1.RunRequest,
 	return x
 }
 
-// read takes the messages of the program until the session ends.
+// `read` receives the program's messages until the session ends.
 func (x *session) read(plans chan<- *simplev1.Plan) {
 	silent := time.AfterFunc(planTimeout, func() {
 		x.end(status.Error(codes.Unavailable, "the program is silent: it must send its plan immediately and answer each heartbeat (rule S3 of docs/simple-mode.md)"))
@@ -113,7 +113,7 @@ func (x *session) read(plans chan<- *simplev1.Plan) {
 	}
 }
 
-// unread returns the ending for a session whose next message cannot be received. A message that is too large or malformed would
+// `unread` returns the ending for a session whose next message cannot be received. A message that is too large or malformed would
 // fail on the next stream too.
 func unread(err error) error {
 	switch reason, _ := slot.ReasonOf(err); reason {
@@ -153,7 +153,7 @@ func (x *session) answered(a *simplev1.Answer) {
 	}
 }
 
-// charge charges an arriving answer to the memory budget, at twice its size to cover the data built from it. The caller holds mu.
+// `charge` charges an arriving answer to the memory budget, at twice its size to cover the data built from it. The caller holds mu.
 func (x *session) charge(c *openCall) {
 	if c.memory == nil && c.err == nil && c.bytes >= chargedBytes {
 		c.memory = x.cfg.Memory.Open(c.job, budget.Answers)
@@ -168,13 +168,13 @@ func (x *session) charge(c *openCall) {
 	}
 }
 
-// sizeOf is about what an answer takes in memory.
+// sizeOf returns the approximate memory size of an answer.
 func sizeOf(a *simplev1.Answer) int {
 	return proto.Size(a) + partBytes*(1+len(a.GetOutputs())+len(a.GetChanges())) + 24*len(a.GetOperatorStates())
 }
 
-// call calls the program for a job, and passes the messages of the answer to the function take. Until the answer is complete, the
-// function read serves the program's read requests.
+// `call` calls the program on behalf of a job, and passes the messages of the answer to `take`. Until the answer is complete,
+// `read` serves the program's read requests.
 func (x *session) call(job string, call *simplev1.Call, read func(*simplev1.Read), take func([]*simplev1.Answer) error) error {
 	c := &openCall{done: make(chan struct{}), reads: make(chan *simplev1.Read, 1), job: job}
 	x.mu.Lock()
@@ -186,7 +186,7 @@ func (x *session) call(job string, call *simplev1.Call, read func(*simplev1.Read
 		defer x.mu.Unlock()
 		x.heldBytes -= c.bytes
 		c.memory.Close()
-		c.bytes, c.err = 0, errGone // what still arrives is not kept
+		c.bytes, c.err = 0, errGone // discard any parts that arrive later
 	}()
 	x.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Call{Call: call}})
 	for waits := true; waits; {
@@ -224,7 +224,7 @@ func (x *session) sendLocked(m *simplev1.RunResponse) {
 	}
 }
 
-// beat sends a heartbeat if its content has changed, or if the flag always is set.
+// beat sends a heartbeat if its content has changed, or if `always` is set.
 func (x *session) beat(always bool) {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -244,15 +244,15 @@ func (x *session) beatLocked(always bool) {
 	}
 }
 
-// change updates the content of heartbeats.
+// `change` updates the content of heartbeats.
 func (x *session) change(change func()) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	change()
 }
 
-// speak sends heartbeats, requests for reports, and lines of the log until the session ends. It returns a line that it has taken but
-// could no longer send, or nil.
+// speak sends heartbeats, requests for reports, and log lines until the session ends. It returns the line that it had dequeued but
+// could not send, or nil.
 func (x *session) speak() *simplev1.Log {
 	beats, looks, asks := time.NewTicker(x.cfg.HeartbeatInterval), time.NewTicker(lookEvery), time.NewTicker(reportEvery)
 	defer asks.Stop()
@@ -276,7 +276,7 @@ func (x *session) speak() *simplev1.Log {
 	}
 }
 
-// sendLog sends a line, and reports false if the session has ended before that.
+// sendLog sends a log line. It returns false if the session ended first.
 func (x *session) sendLog(line *simplev1.Log) bool {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -289,7 +289,7 @@ func (x *session) sendLog(line *simplev1.Log) bool {
 	return true
 }
 
-// sendLast sends the line that the method speak has returned, the lines after it, and the end.
+// sendLast sends the line that `speak` returned, any later lines, and the End message.
 func (x *session) sendLast(unsent *simplev1.Log, end *simplev1.End) error {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -323,7 +323,7 @@ func (l logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// withoutTime leaves the time to the program's own log.
+// withoutTime drops the time from a log line, because the program's own log adds one.
 func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	if len(groups) == 0 && a.Key == slog.TimeKey && a.Value.Kind() == slog.KindTime {
 		return slog.Attr{}
@@ -331,21 +331,21 @@ func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// ticket is the state that a process carries from one stream to the next. It grants no permission, because a client of the full
+// `ticket` is the state that a process carries from one stream to the next. It grants no permission, because a client of the full
 // protocol can send all of it anyway.
 type ticket struct {
 	stage   byte
 	process string
 }
 
-// The stages of a ticket. The stage never decreases.
+// These are the stages of a ticket. A ticket's stage never decreases.
 const (
 	stageNew      = '0'
 	stageStandsBy = '1'
 	stageAdmitted = '2'
 )
 
-// processBytes is the length of slot.RandomID.
+// processBytes is the length of the IDs that slot.RandomID returns.
 const processBytes = 32
 
 // readTicket decodes a ticket. It returns a new ticket if the bytes are not a valid one.

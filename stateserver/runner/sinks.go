@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// sink adds a step that writes to Kafka or to another connector.
+// `sink` adds a step that writes to Kafka or to another connector.
 func (b *planner) sink(step rounds.Step, s *simplev1.Step, arguments []chain.Input[row]) error {
 	var in *stream
 	if len(arguments) == 1 {
@@ -73,7 +73,7 @@ func (b *planner) letterSink(k *simplev1.KafkaSink, c *simplev1.ConnectorSink) (
 	return to, nil
 }
 
-// serialize makes a record of a row.
+// serialize converts a row to a sink record.
 func serialize(r row, to *sink.Record) error {
 	if r.Value == nil {
 		to.Value = nil

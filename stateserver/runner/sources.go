@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// source adds step i, which is a source of any kind.
+// `source` adds step i, which is a source of any kind.
 func (b *planner) source(i int, s *simplev1.Step, step rounds.Step) (*stream, error) {
 	src, err := b.sourceOf(i, s, step.UID)
 	if err != nil {
@@ -62,7 +62,7 @@ func sourceSpec(c *simplev1.ConnectorSource) connector.Spec {
 	return connector.Spec{Connector: c.GetConnector(), Topics: c.GetPaths(), Properties: c.GetProperties(), RowType: c.GetRowType()}
 }
 
-// The type ordered is a source for which the program has set watermarks, and so has promised an order.
+// `ordered` is a source for which the program has set watermarks, and so has promised an order.
 type ordered struct{ source.Stateful }
 
 // HoldsTime implements source.Stateful.

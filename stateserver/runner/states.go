@@ -25,7 +25,7 @@ var operatorKinds = map[simplev1.StateKind]holdfastv1.OperatorStateMode{
 
 var errStates = fmt.Errorf("it has more than %d states", maxStates)
 
-// keyedStates builds the same descriptors as the Go client. Names and types are validated with the submission.
+// keyedStates builds the same state descriptors as the Go client. Names and types are validated with the submission.
 func keyedStates(states []*simplev1.State) (all []*holdfastv1.StateDescriptor, err error) {
 	if len(states) > maxStates {
 		return nil, errStates
@@ -87,7 +87,7 @@ func ttl(s *simplev1.State) *holdfastv1.StateTtl {
 	return t
 }
 
-// valueBytes returns the size of each value of a state, 0 for any.
+// valueBytes returns the fixed size of a state's values, or 0 if the size varies.
 func valueBytes(s *simplev1.State) int {
 	if len(s.GetMigrates()) > 0 {
 		return 0

@@ -23,11 +23,11 @@ import (
 const (
 	maxMillis  = window.MaxMillis
 	maxOverlap = window.MaxOverlap
-	// maxAccumulators is the maximum number of windows that one record may belong to if each of them has an accumulator.
+	// maxAccumulators is the maximum number of windows that one record may belong to when each window has an accumulator.
 	maxAccumulators = 100
 )
 
-// durations converts the durations of a plan, and keeps the first error.
+// `durations` converts the durations of a plan, and keeps the first error.
 type durations struct{ err error }
 
 func (d *durations) signed(name string, ms int64) time.Duration {
@@ -42,7 +42,7 @@ func (d *durations) of(name string, ms uint64) time.Duration {
 	return d.signed(name, int64(min(ms, maxMillis+1)))
 }
 
-// function adds a step that the program implements.
+// `function` adds a step that the program implements.
 func (b *planner) function(i int, s *simplev1.Step, step rounds.Step, arguments []chain.Input[row]) ([]*stream, error) {
 	if len(arguments) == 0 {
 		return nil, errors.New("a function needs an input")
@@ -76,7 +76,7 @@ func (b *planner) attach(i int, s *simplev1.Step, step rounds.Step) error {
 	return err
 }
 
-// declare describes the function of step i, given how its outputs are used.
+// declare describes the function of step i, given how the step's outputs are used.
 func (b *planner) declare(i int, f *simplev1.Function, uses map[uint32]*use, timestamps bool) (fn *rounds.Function, err error) {
 	if f.GetSink() && (len(f.GetStates()) > 0 || f.GetTimers() || f.GetAssignsTimestamps()) {
 		return nil, errors.New("a sink cannot have keyed state or timers, or assign timestamps")
@@ -121,7 +121,8 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 	return []*stream{b.graph.Final(step, in, provisional.Wait{Longest: d.of("longest_wait_ms", f.GetLongestWaitMs())})}, d.err
 }
 
-// keepProvisionalValues notes that a window may store the values that it takes from some steps, so they must not be references (rule S20).
+// keepProvisionalValues records that a window may store the values that it receives from certain steps. Those values must therefore
+// not be references (rule S20).
 func (b *planner) keepProvisionalValues(s *simplev1.Step, in *keyed) {
 	if !in.Base.MayBeProvisional() {
 		return
@@ -175,7 +176,7 @@ func (b *planner) window(i int, step rounds.Step, w *simplev1.Window, arguments 
 	return []*stream{results, tooLate}, nil
 }
 
-// accumulators describes the accumulators of the window of step i, whose assigner has been checked.
+// `accumulators` describes the accumulators of the window in step i. The window's assigner must already be validated.
 func (b *planner) accumulators(i int, w *simplev1.Window, windows window.Assigner) (*rounds.Accumulators, error) {
 	a := w.GetAssigner()
 	size, slide := cmp.Or(uint64(a.GetCount()), a.GetSizeMs()), a.GetSlideMs()

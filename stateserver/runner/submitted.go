@@ -62,7 +62,7 @@ func (b *planner) assignerOf(source int) *rounds.Function {
 	return &rounds.Function{Open: f.open}
 }
 
-// edgeRowsOf makes rows whose bytes go on an edge as they are.
+// edgeRowsOf returns a reader whose rows are sent on an edge as raw bytes, without conversion.
 func edgeRowsOf(s *simplev1.Step) rounds.Reader {
 	k, keys := s.GetKafkaSource(), hasKeys(s)
 	decoded, headers := s.GetConnectorSource() != nil || k.GetProperties()[chain.FormatProperty] != "", k.GetWithHeaders()
@@ -88,7 +88,7 @@ func edgeRowsOf(s *simplev1.Step) rounds.Reader {
 // maxEdgeRow is the largest row that is sent to a program of the full protocol. It leaves room in a message for a key and headers.
 const maxEdgeRow = 3 << 20
 
-// markUnreadable returns the value that stands for unreadable input or, if the given reason is nil, for a row that is too large.
+// markUnreadable returns the value that stands for unreadable input or, if `why` is nil, for a row that is too large.
 func markUnreadable(input []byte, why error) []byte {
 	if why == nil {
 		why = fmt.Errorf("the row has %d bytes, but at most %d can be sent to this program", len(input), maxEdgeRow)

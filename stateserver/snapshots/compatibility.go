@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// CheckFits returns an error if a job cannot start from the snapshot. If the flag allow is set, the snapshot may have state that
-// the job lacks. The specification must be normalized for the cluster version.
+// CheckFits returns an error if a job cannot start from the snapshot. If `allow` is set, the snapshot may contain state that the
+// job lacks. The specification must be normalized for the cluster version.
 func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32) *holdfastv1.Error {
 	for _, o := range spec.Operators {
 		if e := r.CheckDefinition(o); e != nil && !allow {
@@ -51,8 +51,8 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 	return nil
 }
 
-// CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot has under its uid. Such a job was admitted
-// only because it asked to drop that state, so the state must not be restored.
+// CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot stores under the same uid. Such a
+// job was admitted only because it asked to drop that state, so the state must not be restored.
 func (r *Reader) CheckDefinition(now *holdfastv1.Operator) *holdfastv1.Error {
 	return jobspec.CheckDefinition(r.Operator(now.GetUid()).GetOperator(), now)
 }
@@ -70,7 +70,7 @@ func hasOperatorState(o *holdfastv1.OperatorSnapshot) bool {
 	return slices.ContainsFunc(o.Subtasks, func(s *holdfastv1.SubtaskSnapshot) bool { return s.OperatorState != nil })
 }
 
-// checkOperatorStates compares the operator states of an operator.
+// checkOperatorStates compares an operator's declared operator states with those in the snapshot.
 func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool, cluster uint32) *holdfastv1.Error {
 	if e := jobspec.CheckOperatorStateKind(old.Operator, now); e != nil {
 		return e
@@ -109,7 +109,7 @@ func nonRestored(what string, kv ...string) *holdfastv1.Error {
 		what+"; keep it in the program, or leave its state behind with --allow-non-restored-state (execution.state-recovery.ignore-unclaimed-state)", kv...)
 }
 
-// checkOperator reports whether keyed state of an operator is restored.
+// checkOperator checks an operator against its snapshot, and reports whether its keyed state is restored.
 func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool, cluster uint32) (restored bool, e *holdfastv1.Error) {
 	uid := now.Uid
 	if e := checkOperatorStates(old, now, allow, cluster); e != nil {
@@ -129,7 +129,8 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 			}
 			restored = true
 		case now.Definition != nil && old.Operator.GetDefinition() != nil && d.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS:
-			// The windows are the same, so these timers were for early results, or the other client declares them without use.
+			// The windows are the same, so these timers were for early results, or the other client declares them without using
+			// them.
 		case d.GetName() == coordinator.WaitingForTimers && !coordinator.HasOwnTimers(now):
 			// This state belongs to the timers, which are checked separately.
 		case !allow && hasState(old):
@@ -160,8 +161,8 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("operator %q %s", now.Uid, what), "operator_uid", now.Uid)
 }
 
-// HashedOperators returns the operators of the snapshot, except those whose max parallelism in the snapshot is the number of a
-// source's partitions.
+// HashedOperators returns the operators of the snapshot, except those whose max parallelism in the snapshot is a source's partition
+// count.
 func (r *Reader) HashedOperators() (operators []*holdfastv1.Operator) {
 	for _, o := range r.snap.Metadata.Operators {
 		if len(o.Operator.GetStates()) == 0 || !r.ByPartition(o.Operator.GetUid()) {
@@ -212,7 +213,7 @@ func checkFiles(ctx context.Context, s storage.Storage, m *holdfastv1.Checkpoint
 	return g.Wait()
 }
 
-// CheckFormats refuses a snapshot that is in the format of a state backend that is not among the known ones.
+// CheckFormats refuses a snapshot whose format belongs to a state backend that is not in `known`.
 func (r *Reader) CheckFormats(known []string) error {
 	for _, o := range r.snap.Metadata.Operators {
 		for _, s := range o.Subtasks {

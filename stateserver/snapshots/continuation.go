@@ -12,8 +12,8 @@ import (
 )
 
 // CheckContinues returns an error if a new version of a program cannot take over the state of the running one. Every declared state
-// counts, even if it is empty. The parameter dropped lists the states that may be left behind: UID/NAME, or UID/* for all states of
-// an operator.
+// counts, even if it is empty. `dropped` lists the states that may be left behind: UID/NAME, or UID/* for all states of an
+// operator.
 func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cluster uint32) *holdfastv1.Error {
 	m := &holdfastv1.CheckpointMetadata{}
 	var operators []*holdfastv1.Operator
@@ -30,7 +30,7 @@ func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cl
 	return checkTopics(running, submitted, dropped)
 }
 
-// assumed returns the states that an operator may have, without the dropped ones.
+// `assumed` returns the states that an operator may have, excluding those in `dropped`.
 func assumed(o *holdfastv1.Operator, dropped []string) *holdfastv1.OperatorSnapshot {
 	o = proto.CloneOf(o)
 	o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return slices.Contains(dropped, o.Uid+"/"+d.Name) })
@@ -49,7 +49,7 @@ func assumed(o *holdfastv1.Operator, dropped []string) *holdfastv1.OperatorSnaps
 	return out
 }
 
-// wouldDrop adds to an error how a program can drop the state.
+// wouldDrop extends the error e with instructions on how a program can drop the state.
 func wouldDrop(e *holdfastv1.Error) *holdfastv1.Error {
 	if e.Reason != holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
 		return e
@@ -63,7 +63,7 @@ func wouldDrop(e *holdfastv1.Error) *holdfastv1.Error {
 		"operator_uid", uid, "state_name", name, "drop", state)
 }
 
-// checkTopics refuses a source that drops topics, because its positions in them would be lost.
+// checkTopics refuses a source that drops topics, because the source's positions in those topics would be lost.
 func checkTopics(running, submitted *holdfastv1.JobSpec, dropped []string) *holdfastv1.Error {
 	for _, o := range running.GetOperators() {
 		i := slices.IndexFunc(submitted.GetOperators(), func(x *holdfastv1.Operator) bool { return x.Uid == o.Uid })

@@ -13,18 +13,19 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Delete deletes a checkpoint or savepoint by its directory, and returns the number of deleted files. A snapshot that is already
-// gone is not an error. Files that neighbouring checkpoints share, and files that Holdfast did not write, stay. The manifest is
-// deleted last, so an interrupted deletion can be finished later; meanwhile no job can start from the snapshot, because CheckFiles
-// finds files missing.
+// Delete deletes a checkpoint or savepoint, given its directory, and returns the number of deleted files. A snapshot that is
+// already gone is not an error. Delete keeps files that neighbouring checkpoints share, and files that Holdfast did not write. The
+// manifest is deleted last, so an interrupted deletion can be finished later; meanwhile no job can start from the snapshot, because
+// CheckFiles finds files missing.
 func Delete(ctx context.Context, registry *storage.Registry, url string) (files int, err error) {
 	return DeleteClaimed(ctx, registry, url, nil)
 }
 
-// ErrReplaced means that a directory now holds another snapshot than the one that was to be deleted.
+// ErrReplaced means that a directory now holds a different snapshot from the one that was to be deleted.
 var ErrReplaced = errors.New("the directory now holds a different snapshot")
 
-// DeleteClaimed is [Delete] for the snapshot whose manifest has the given SHA-256, if that is not empty. Errors: [ErrReplaced].
+// DeleteClaimed is like [Delete], but returns [ErrReplaced] if the SHA-256 of the manifest differs from `sum`. An empty `sum` skips
+// that check.
 func DeleteClaimed(ctx context.Context, registry *storage.Registry, url string, sum []byte) (files int, err error) {
 	if registry == nil {
 		return 0, fmt.Errorf("%w: directory %s: this node has no checkpoint storage", storage.ErrRefused, url)
@@ -64,8 +65,8 @@ func DeleteClaimed(ctx context.Context, registry *storage.Registry, url string, 
 	return files + 1, deleteDir(ctx, storage.Sub(snap.Files, snap.Dir), IsSnapshotFile)
 }
 
-// deleteDir deletes the files of a snapshot for which the function own reports true, then its manifest, and then the directory
-// unless it has other files. DeleteAll alone promises no order.
+// deleteDir deletes the snapshot's files for which `own` reports true, then the manifest, and then the directory unless other files
+// remain. DeleteAll alone would not guarantee this order.
 func deleteDir(ctx context.Context, dir storage.Storage, own func(name string) bool) error {
 	if _, _, err := storage.DeleteOwn(ctx, dir, "", func(name string) bool { return name != storage.MetadataName && own(name) }); err != nil {
 		return err
@@ -77,7 +78,7 @@ func deleteDir(ctx context.Context, dir storage.Storage, own func(name string) b
 // farFuture is later than the time of any file.
 var farFuture = time.Unix(1<<40, 0)
 
-// namedBeside returns the files that other checkpoints of the same job refer to.
+// namedBeside returns the files that the other checkpoints of the same job refer to.
 func namedBeside(ctx context.Context, snap *metadata.Snapshot) (map[string]bool, error) {
 	named := map[string]bool{}
 	for info, err := range snap.Files.List(ctx, "") {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Describe lists the contents of the snapshot. It reads only the headers of its files.
+// Describe lists the contents of the snapshot. It reads only the headers of the snapshot's files.
 func (r *Reader) Describe(ctx context.Context) (*holdfastv1.SnapshotDescription, error) {
 	m := r.snap.Metadata
 	d := &holdfastv1.SnapshotDescription{
@@ -58,7 +58,7 @@ func (r *Reader) Describe(ctx context.Context) (*holdfastv1.SnapshotDescription,
 	return d, nil
 }
 
-// describeSink counts a sink's unpublished output, and how much of it is inline in the manifest.
+// describeSink counts a sink's unpublished output, and also returns how much of that output is inline in the manifest.
 func describeSink(s *holdfastv1.SinkSnapshot) (d *holdfastv1.SinkDescription, inline uint64) {
 	units, records, bytes := coordinator.Backlog(s.Units)
 	d = &holdfastv1.SinkDescription{
@@ -102,7 +102,7 @@ func describeSubtask(s *holdfastv1.SubtaskSnapshot) *holdfastv1.SnapshotSubtaskD
 	return d
 }
 
-// describeOperatorStates counts the entries of the operator states of an operator.
+// describeOperatorStates counts the entries in each of o's operator states.
 func (r *Reader) describeOperatorStates(ctx context.Context, o *holdfastv1.OperatorSnapshot) ([]*holdfastv1.SnapshotOperatorStateDescription, error) {
 	if len(o.Operator.GetOperatorStates()) == 0 {
 		return nil, nil
@@ -116,7 +116,7 @@ func (r *Reader) describeOperatorStates(ctx context.Context, o *holdfastv1.Opera
 		x := &holdfastv1.SnapshotOperatorStateDescription{State: proto.CloneOf(d)}
 		out = append(out, x)
 		if err != nil {
-			continue // verify reports the file and the cause
+			continue // Verify reports the file and the cause
 		}
 		x.Entries, x.Bytes = proto.Uint64(0), proto.Uint64(0)
 		for _, subtask := range all {
@@ -131,7 +131,8 @@ func (r *Reader) describeOperatorStates(ctx context.Context, o *holdfastv1.Opera
 	return out, nil
 }
 
-// describeStates counts entries and bytes, if all of them are recorded in headers of the canonical format.
+// describeStates describes the keyed states of o. It counts entries and bytes only if all the counts are recorded in canonical file
+// headers.
 func (r *Reader) describeStates(ctx context.Context, o *holdfastv1.OperatorSnapshot) ([]*holdfastv1.SnapshotStateDescription, error) {
 	out := make([]*holdfastv1.SnapshotStateDescription, 0, len(o.Operator.GetStates()))
 	byName := map[string]*holdfastv1.SnapshotStateDescription{}
@@ -152,7 +153,7 @@ func (r *Reader) describeStates(ctx context.Context, o *holdfastv1.OperatorSnaps
 				case ctx.Err() != nil:
 					return nil, ctx.Err()
 				case err != nil:
-					known = false // verify reports the file and the cause
+					known = false // Verify reports the file and the cause
 					continue
 				}
 				for _, st := range h.States {
@@ -184,7 +185,7 @@ func (r *Reader) header(ctx context.Context, f *holdfastv1.SnapshotFile) (*holdf
 	return c.Header(), c.Close()
 }
 
-// Verify reads every file.
+// Verify reads every file of the snapshot and checks it against the manifest.
 func (r *Reader) Verify(ctx context.Context) (metadata.Report, error) {
 	return metadata.Verify(ctx, r.snap.Files, r.snap.Dir, r.snap.Metadata)
 }

@@ -24,16 +24,16 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Draft is a savepoint that a program is writing, either from scratch or by changing another snapshot. Entries are sorted in files, so a draft
-// of any size takes little memory. It is not safe for concurrent use.
+// Draft is a savepoint that a program is writing, either from scratch or by changing another snapshot. Entries are sorted in files,
+// so a draft of any size takes little memory. A Draft is not safe for concurrent use.
 type Draft struct {
 	cfg       DraftConfig
 	m         *holdfastv1.CheckpointMetadata
 	operators []*draftOperator
-	// The field sorted holds the entries that were sent, ordered by operator, state, key group and key.
+	// `sorted` holds the entries that were sent, ordered by operator, state, key group and key.
 	sorted  sorter
 	arrived uint32
-	// moved is set if an operator's number of key groups changed after entries had arrived.
+	// `moved` is set if an operator's number of key groups changed after entries had arrived.
 	moved bool
 }
 
@@ -41,9 +41,9 @@ type Draft struct {
 type DraftConfig struct {
 	// Base is the snapshot to start from, or nil.
 	Base *Reader
-	// Registry opens the directories that have the output of Base.
+	// Registry opens the directories that hold the output of the Base snapshot.
 	Registry *storage.Registry
-	// Directory is where the savepoint gets a directory of its own.
+	// Directory is the parent directory in which the savepoint's own directory is created.
 	Directory storage.Storage
 	Cluster   string // its id
 	JobName   string // "": that of Base
@@ -60,7 +60,7 @@ const (
 	draftInline   = 20 << 10 // the default of execution.checkpointing.data-inline-threshold
 )
 
-// draftBytes is how much is sorted in memory.
+// draftBytes is how many bytes of entries a draft sorts in memory.
 const draftBytes = 16 << 20
 
 // draftOperator is an operator of a draft.
@@ -69,12 +69,12 @@ type draftOperator struct {
 	number uint32
 	base   *holdfastv1.OperatorSnapshot // nil: it is new
 	sent   []*draftState                // indexed by state number
-	groups uint32                       // number of key groups; 0 means as in base
-	// divided is set if lists or maps that are stored by entry are written.
+	groups uint32                       // number of key groups; 0 means the same as in the base snapshot
+	// `divided` is set if the draft writes any list or map that is stored by entry.
 	divided bool
 }
 
-// draftState is a state whose entries are sent.
+// draftState is a state whose entries the program sends.
 type draftState struct {
 	keyed    *holdfastv1.StateDescriptor
 	operator *holdfastv1.OperatorStateDescriptor // or that
@@ -84,7 +84,7 @@ type draftState struct {
 	bytes    int
 }
 
-// stateBits is large enough for as many states per operator as a subtask can have.
+// stateBits is the number of bits reserved for a state's index. It allows as many states per operator as a subtask can have.
 const stateBits = 12
 
 // NewDraft begins a savepoint. The caller closes the draft, and then closes Base.
@@ -131,8 +131,8 @@ func (d *Draft) find(uid string) *draftOperator {
 	return nil
 }
 
-// Change sets the description of an operator in the savepoint; the caller has validated its descriptors. It returns the reason for a refusal,
-// or "".
+// Change sets the description of an operator in the savepoint. The caller must have validated the descriptors. Change returns the
+// reason for a refusal, or "".
 func (d *Draft) Change(c *holdfastv1.OperatorChange) string {
 	o := d.find(c.OperatorUid)
 	if c.Removed {
@@ -206,14 +206,14 @@ func topicsOf(positions []*holdfastv1.Position) (topics []string) {
 	return topics
 }
 
-// leaveOut removes a state from an operator, and reports whether it existed.
+// leaveOut removes a state from an operator, and reports whether the state existed.
 func (o *draftOperator) leaveOut(name string) bool {
 	n := len(o.Operator.States) + len(o.Operator.OperatorStates)
 	o.Operator.States = slices.DeleteFunc(o.Operator.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == name })
 	o.Operator.OperatorStates = slices.DeleteFunc(o.Operator.OperatorStates, func(s *holdfastv1.OperatorStateDescriptor) bool { return s.Name == name })
 	for i, s := range o.sent {
 		if s.name() == name {
-			o.sent[i] = &draftState{} // entries already sent for it are ignored
+			o.sent[i] = &draftState{} // entries already sent for this state are ignored
 		}
 	}
 	return len(o.Operator.States)+len(o.Operator.OperatorStates) < n
@@ -221,7 +221,7 @@ func (o *draftOperator) leaveOut(name string) bool {
 
 func (s *draftState) name() string { return s.keyed.GetName() + s.operator.GetName() }
 
-// place returns the index of a state whose entries are sent.
+// `place` returns the index of the named state among the states that the program sends.
 func (o *draftOperator) place(name string) int {
 	return slices.IndexFunc(o.sent, func(s *draftState) bool { return s.name() == name && name != "" })
 }
@@ -237,7 +237,7 @@ func (entryError) Error() string { return "the entry cannot be stored in the sav
 // Is lets errors.Is match storage.ErrContent.
 func (entryError) Is(kind error) bool { return kind == storage.ErrContent }
 
-// Add adds entries to a state. It returns ErrEntry for an invalid one, or an error of the temporary files.
+// Add adds entries to a state. It returns ErrEntry for an invalid entry, or any error from writing the temporary files.
 func (d *Draft) Add(uid, state string, entries []*holdfastv1.StateEntry) error {
 	o := d.find(uid)
 	place := -1
@@ -374,7 +374,7 @@ func (d *Draft) move() error {
 	return errors.Join(err, all.close())
 }
 
-// regroup adds the kept states of operators whose number of key groups changes, as if a program had sent them.
+// regroup re-adds the retained states of each operator whose number of key groups changes, as if a program had sent those states.
 func (d *Draft) regroup(ctx context.Context) error {
 	for _, o := range d.operators {
 		if o == nil || o.base == nil || o.groups == 0 {
@@ -399,7 +399,7 @@ func (d *Draft) regroup(ctx context.Context) error {
 	return nil
 }
 
-// writeOperator writes all key groups of an operator into one file, whose index locates each of them.
+// writeOperator writes all key groups of an operator into one file, whose index locates each key group.
 func (d *Draft) writeOperator(ctx context.Context, to Target, o *draftOperator) error {
 	subtasks := make([]*holdfastv1.SubtaskSnapshot, o.Operator.Parallelism)
 	for i := range subtasks {
@@ -425,7 +425,7 @@ func (d *Draft) writeOperator(ctx context.Context, to Target, o *draftOperator) 
 	return nil
 }
 
-// writeKeyed writes the states that are kept, then those that were sent, in the order in which they are sorted.
+// writeKeyed writes the states retained from the base snapshot, and then the states that the program sent, in sorted order.
 func (d *Draft) writeKeyed(ctx context.Context, w io.Writer, o *draftOperator) error {
 	h := &holdfastv1.SnapshotHeader{OperatorUid: o.Operator.Uid, MaxParallelism: o.Operator.MaxParallelism, KeyGroupEnd: o.Operator.MaxParallelism}
 	var kept []Wanted
@@ -435,7 +435,7 @@ func (d *Draft) writeKeyed(ctx context.Context, w io.Writer, o *draftOperator) e
 			h.States = append(h.States, &holdfastv1.SnapshotState{State: s})
 		}
 	}
-	places := map[int]int{} // index in the file of each state that was sent
+	places := map[int]int{} // maps each sent state to its index in the file
 	for i, s := range o.sent {
 		if s.keyed != nil {
 			places[i] = len(h.States)

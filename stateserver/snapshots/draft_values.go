@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/canonical"
 )
 
-// joined merges several entries with the same key. Lists are concatenated, maps keep the newest value of each map key, and other
+// `joined` merges several entries with the same key. Lists are concatenated, maps keep the newest value of each map key, and other
 // states keep the last entry.
 type joined struct {
 	check   keyedstate.StateConfig
@@ -45,8 +45,8 @@ func (j *joined) add(part []byte) error {
 	return nil
 }
 
-// largeValues holds the rows of the lists and maps of one state and key group that are too large for one value. Most keys sort
-// before all rows; those that sort after them (keyedstate.BehindRows) have only whole values.
+// largeValues holds the rows of lists and maps that are too large for one value, for one state and key group. Most keys sort before
+// all rows. Keys that sort after the rows (keyedstate.BehindRows) have only whole values.
 type largeValues struct {
 	state, group uint32
 	at           int // the state in the file
@@ -93,7 +93,7 @@ func (j *joined) bytes() []byte {
 	return j.value
 }
 
-// addUnkeyed takes an element of an operator list, or an entry of a broadcast map.
+// addUnkeyed adds an element of an operator list, or an entry of a broadcast map.
 func (s *draftState) addUnkeyed(e *holdfastv1.StateEntry) error {
 	n := s.bytes + len(e.Key) + len(e.Value)
 	if n > coordinator.MaxOperatorState {
@@ -112,8 +112,8 @@ func (s *draftState) isBroadcast() bool {
 	return s.operator.GetMode() == holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
 }
 
-// dealt returns each subtask's part of an operator state that was sent: a share of a list, or the whole map. One subtask gets all
-// of a union list, since a restore gives every subtask the elements of all.
+// `dealt` returns each subtask's part of an operator state that the program sent: a share of a list, or the whole map. A union list
+// goes entirely to one subtask, because a restore gives every subtask the elements of all subtasks.
 func (s *draftState) dealt(uid string, subtasks int) ([][]byte, error) {
 	for _, k := range slices.Sorted(maps.Keys(s.entries)) {
 		s.content = statevalue.AppendEntry(s.content, []byte(k), s.entries[k])
@@ -140,7 +140,7 @@ func (s *draftState) dealt(uid string, subtasks int) ([][]byte, error) {
 	return out, nil
 }
 
-// writeUnkeyed writes the operator states of an operator, both those that are kept and those that were sent.
+// writeUnkeyed writes o's operator states, both those retained from the base snapshot and those that the program sent.
 func (d *Draft) writeUnkeyed(ctx context.Context, to Target, o *draftOperator, subtasks []*holdfastv1.SubtaskSnapshot) error {
 	uid := o.Operator.Uid
 	has := make([]*holdfastv1.OperatorStates, len(subtasks))

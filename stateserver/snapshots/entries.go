@@ -16,16 +16,17 @@ import (
 // Wanted names a state to be read from a snapshot.
 type Wanted struct {
 	OperatorUID, StateName string
-	// Number is the StateID of its entries.
+	// Number is the StateID of the state's entries.
 	Number uint32
-	// As is the job's declaration of the state, for [Reader.EntriesAs]. If nil, the snapshot's is used.
+	// As is the job's declaration of the state, for [Reader.EntriesAs]. If nil, the snapshot's declaration is used.
 	As *holdfastv1.StateDescriptor
 	// NowMs is the timestamp for values that had none, if As has a TTL.
 	NowMs int64
 }
 
-// Entries returns the entries of the wanted states in the key groups [start, end), whichever subtasks had them. They are ordered by state, key
-// group and key, and read lazily. A state that the snapshot lacks has no entries. Errors of files and backend.ErrDamaged both name the file.
+// Entries returns the entries of the wanted states in the key groups [start, end), whichever subtasks held them. The entries are
+// ordered by state, key group and key, and read lazily. A state that the snapshot lacks has no entries. Both storage errors and
+// backend.ErrDamaged name the file.
 func (r *Reader) Entries(ctx context.Context, wanted []Wanted, start, end uint32) backend.Entries {
 	m := &merged{ctx: ctx, r: r, start: start, end: end, natives: map[nativeKey]*native{}}
 	for _, w := range wanted {
@@ -36,7 +37,7 @@ func (r *Reader) Entries(ctx context.Context, wanted []Wanted, start, end uint32
 	return m
 }
 
-// segment is one state in one file, or in one native snapshot.
+// `segment` is one state in one file, or in one native snapshot.
 type segment struct {
 	wanted  Wanted
 	subtask *holdfastv1.SubtaskSnapshot
@@ -44,7 +45,7 @@ type segment struct {
 	file    *holdfastv1.SnapshotFile // nil means all files of a native snapshot
 }
 
-// merged implements [backend.Entries] over segments, one after the other.
+// `merged` implements [backend.Entries] over segments, one after the other.
 type merged struct {
 	ctx        context.Context
 	r          *Reader
@@ -141,7 +142,7 @@ func (m *merged) Close() error {
 	return err
 }
 
-// canonical opens one state of a file.
+// `canonical` opens one state in a canonical file.
 func (m *merged) canonical(g segment) (backend.Entries, error) {
 	h, err := storage.HandleOf(g.file.Handle)
 	if err != nil {
@@ -162,7 +163,7 @@ func (m *merged) canonical(g segment) (backend.Entries, error) {
 	return &canonicalEntries{f: f, it: f.Scan(i, m.start, m.end)}, nil
 }
 
-// name returns the URL of a handle, for messages.
+// `name` returns the URL of a handle, for messages.
 func (r *Reader) name(h storage.Handle) string {
 	if h.File == nil {
 		return r.URL() + " (inline)"
@@ -190,7 +191,7 @@ func (c *canonicalEntries) Err() error { return c.it.Err() }
 // Close implements [backend.Entries].
 func (c *canonicalEntries) Close() error { return c.f.Close() }
 
-// None implements [backend.Entries] without entries.
+// None is an empty [backend.Entries].
 type None struct{}
 
 // Next implements [backend.Entries].

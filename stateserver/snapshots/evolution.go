@@ -45,8 +45,8 @@ func layoutOf(d *holdfastv1.StateDescriptor) layout {
 	return l
 }
 
-// NewEvolution returns the conversion between two descriptors, or nil if they store values alike. takenMs is when the snapshot was
-// taken, and nowMs is the timestamp for values that had none.
+// NewEvolution returns the conversion between two descriptors, or nil if both store values in the same way. takenMs is when the
+// snapshot was taken, and nowMs is the timestamp for values that had none.
 func NewEvolution(was, now *holdfastv1.StateDescriptor, takenMs, nowMs int64) *Evolution {
 	return newEvolution(layoutOf(was), layoutOf(now), takenMs, nowMs)
 }
@@ -72,8 +72,8 @@ func (e *Evolution) widens(version uint32) bool {
 	return jobspec.Widens(jobspec.TypeOf(e.was.types, version), to)
 }
 
-// Stored converts one stored value; the result is valid until the next call. The result found is false if the value had expired
-// when the snapshot was taken and the job has no TTL that would hide it. A malformed value yields backend.ErrDamaged.
+// Stored converts one stored value; the result is valid until the next call. `found` is false if the value had expired when the
+// snapshot was taken and the job has no TTL that would hide it. A malformed value yields backend.ErrDamaged.
 func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) {
 	out := e.scratch[:0]
 	for rest := stored; ; {
@@ -88,7 +88,7 @@ func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) 
 	return out, len(out) > 0 || e.now.kind == statevalue.Value && !e.expired(stored), nil
 }
 
-// expired reports whether a value's timestamp has expired and the value must be dropped.
+// `expired` reports whether a value's timestamp has expired and the value must be dropped.
 func (e *Evolution) expired(stored []byte) bool {
 	if !e.was.timed() || e.now.timed() {
 		return false
@@ -97,7 +97,7 @@ func (e *Evolution) expired(stored []byte) bool {
 	return err == nil && statevalue.Expired(at, e.was.ttl, e.takenMs)
 }
 
-// part appends the conversion of the value, or of its first element or entry.
+// `part` converts a value, or the first element or entry of a list or map, and appends the result to dst.
 func (e *Evolution) part(dst, stored []byte) (out, rest []byte, err error) {
 	at := e.nowMs
 	var key, value []byte
@@ -139,7 +139,7 @@ func (e *Evolution) part(dst, stored []byte) (out, rest []byte, err error) {
 	return dst, rest, err
 }
 
-// typed appends the conversion of the typed payload.
+// `typed` converts the typed payload of a value, and appends the result to dst.
 func (e *Evolution) typed(dst, value []byte) ([]byte, error) {
 	version := e.was.types.GetTypeVersion()
 	if e.was.versioned() {
@@ -161,7 +161,7 @@ func (e *Evolution) typed(dst, value []byte) ([]byte, error) {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(number)), nil
 }
 
-// Evolve yields entries as a job declares their states; states without an Evolution stay as they are.
+// Evolve converts entries to the form in which a job declares their states. States without an Evolution are unchanged.
 func Evolve(es backend.Entries, by map[uint32]*Evolution) backend.Entries {
 	if len(by) == 0 {
 		return es

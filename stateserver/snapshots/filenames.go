@@ -8,11 +8,11 @@ import (
 )
 
 // Holdfast names its directories after the id of their job or cluster. Users may still put files there, so a deletion without a
-// manifest removes only files with Holdfast's names.
+// manifest removes only files whose names match Holdfast's patterns.
 
 const (
 	number = `(0|[1-9][0-9]*)`
-	// snapshotFile matches the manifest, state, records in flight and copied output.
+	// snapshotFile matches the file names of the manifest, state, in-flight records and copied output.
 	snapshotFile = `(` + storage.MetadataName + `|` + number + `-` + number + `-[^/]+|` + number + `\.` + coordinator.InFlightFormat + `|` +
 		outputDir + `/[0-9a-f]{12}-` + number + `)`
 )

@@ -22,7 +22,7 @@ func Frozen(f *keyed.Frozen, space coordinator.Space) backend.Entries {
 // frozen implements [backend.Entries].
 type frozen struct {
 	f      *keyed.Frozen
-	states []uint32 // still to be read; the first is the current one
+	states []uint32 // the states still to be read; the first is the current one
 	at     keyedstate.Cursor
 	last   bool // the current page is the last one of the current state
 	page   keyedstate.Page
@@ -49,7 +49,7 @@ func (e *frozen) Next() bool {
 	return true
 }
 
-// turn reads the next page, or returns false if there is none.
+// `turn` reads the next page, or returns false if there is none.
 func (e *frozen) turn() bool {
 	if e.last {
 		e.states, e.at, e.last = e.states[1:], keyedstate.Cursor{}, false

@@ -32,7 +32,7 @@ func putInFlight(ctx context.Context, to Target, m *holdfastv1.CheckpointMetadat
 	return nil
 }
 
-// forInFlight calls the function do for each subtask of a checkpoint that has in-flight records.
+// forInFlight calls `do` for each subtask that has in-flight records in the checkpoint.
 func forInFlight(snap *coordinator.Snapshot, do func(st coordinator.SubtaskRange, part *holdfastv1.StateHandle) error) error {
 	for _, v := range snap.Vertices {
 		for _, st := range v.Subtasks {
@@ -46,7 +46,8 @@ func forInFlight(snap *coordinator.Snapshot, do func(st coordinator.SubtaskRange
 	return nil
 }
 
-// InFlight returns the in-flight records of each subtask, ordered by operator and index. It returns errors of files, and backend.ErrDamaged.
+// InFlight returns the in-flight records of each subtask, ordered by operator and index. It may return a storage error or
+// backend.ErrDamaged.
 func (r *Reader) InFlight(ctx context.Context) (out []*holdfastv1.InFlight, err error) {
 	if r.job != nil {
 		err = forInFlight(r.job.snap, func(st coordinator.SubtaskRange, _ *holdfastv1.StateHandle) error {

@@ -11,10 +11,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// jobFormat is the format of the state of a job in this cluster. Only its Source can read it.
+// jobFormat is the format name for the state of a job in this cluster. Only the job's Source can read that state.
 const jobFormat = "job"
 
-// job is the checkpoint that a Reader has in place of a directory.
+// `job` is a job's checkpoint that a Reader reads in place, instead of from a directory.
 type job struct {
 	snap *coordinator.Snapshot
 	src  Source
@@ -65,7 +65,7 @@ func jobManifest(snap *coordinator.Snapshot) *holdfastv1.CheckpointMetadata {
 	return m
 }
 
-// subtask finds a subtask by the first operator of its chain.
+// `subtask` finds a subtask by the first operator of its chain.
 func (j *job) subtask(head string, index uint32) (coordinator.SubtaskRange, coordinator.Space, error) {
 	if v := vertexOf(j.snap, head); v != nil && int(index) < len(v.Subtasks) {
 		return v.Subtasks[index], v.Spaces[index], nil
@@ -73,7 +73,7 @@ func (j *job) subtask(head string, index uint32) (coordinator.SubtaskRange, coor
 	return coordinator.SubtaskRange{}, coordinator.Space{}, fmt.Errorf("%w: job %s has no subtask %d of operator %q", backend.ErrDamaged, j.snap.JobID, index, head)
 }
 
-// entries returns the entries of all states of a subtask, with their original numbers.
+// `entries` returns the entries of all states of a subtask, with their original state numbers.
 func (j *job) entries(ctx context.Context, key nativeKey) (backend.Entries, error) {
 	st, space, err := j.subtask(key.head, key.index)
 	if err != nil {

@@ -47,7 +47,7 @@ func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMet
 	return m
 }
 
-// vertexOf returns the chain of an operator.
+// vertexOf returns the chain that contains the given operator.
 func vertexOf(snap *coordinator.Snapshot, uid string) *coordinator.SnapshotVertex {
 	for i := range snap.Vertices {
 		if slices.Contains(snap.Vertices[i].Chain, uid) {
@@ -104,8 +104,8 @@ func statesOf(v *coordinator.SnapshotVertex, uid string) []*holdfastv1.StateId {
 	return out
 }
 
-// WriteNative writes the manifest of a checkpoint whose files the state backend wrote. It refers to those files, and copies only output that
-// is not yet published.
+// WriteNative writes the manifest of a checkpoint whose files the state backend wrote. The manifest refers to those files.
+// WriteNative copies only output that is not yet published.
 func WriteNative(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source) error {
 	return writeManifest(ctx, to, snap, src, nativeManifest(snap, to))
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// nativeKey identifies one subtask of a chain. A native snapshot has the states of all operators in the chain.
+// nativeKey identifies one subtask of a chain. A native snapshot contains the states of all operators in the chain.
 type nativeKey struct {
 	head  string
 	index uint32
 }
 
-// native reads a backend's native snapshot, state by state. It reads the snapshot only once if the states are requested in their
+// `native` reads a backend's native snapshot, state by state. It reads the snapshot only once if the states are requested in their
 // stored order.
 type native struct {
 	open  func() (backend.Entries, error)
@@ -27,11 +27,11 @@ type native struct {
 	have  bool            // the current entry of es has not been returned yet
 	ended bool            // es has no more entries
 	past  uint32          // es has passed every state below this one
-	// meter counts every entry, because a subtask may spend minutes skipping the entries of other subtasks.
+	// `meter` counts every entry, because a subtask may spend minutes skipping the entries of other subtasks.
 	meter *storage.Meter
 }
 
-// native opens one state of a native snapshot.
+// `native` opens one state of a native snapshot.
 func (m *merged) native(g segment) (backend.Entries, error) {
 	i := slices.Index(g.of.States, g.wanted.StateName)
 	if i < 0 || len(g.of.StateIds) != len(g.of.States) {
@@ -47,7 +47,7 @@ func (m *merged) native(g segment) (backend.Entries, error) {
 	return n.state(g.of.StateIds[i], m.start, m.end)
 }
 
-// readNative lets the backend that wrote a snapshot read it.
+// readNative reads a native snapshot using the backend that wrote it.
 func (r *Reader) readNative(ctx context.Context, key nativeKey, g segment) (backend.Entries, error) {
 	if r.job != nil {
 		return r.job.entries(ctx, key)
@@ -95,7 +95,7 @@ func coPartitioned(o *holdfastv1.Operator) bool {
 	})
 }
 
-// state returns the entries of one state. They become invalid when the next state is requested.
+// `state` returns the entries of one state. They become invalid when the next state is requested.
 func (n *native) state(id, start, end uint32) (backend.Entries, error) {
 	if n.es != nil && id < n.past {
 		if err := n.close(); err != nil {
@@ -122,7 +122,7 @@ func (n *native) close() error {
 	return err
 }
 
-// nativeState implements [backend.Entries] over one state of a native.
+// nativeState implements [backend.Entries] over one state of a native snapshot.
 type nativeState struct {
 	n              *native
 	id, start, end uint32

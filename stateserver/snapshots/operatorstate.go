@@ -23,8 +23,8 @@ type operatorStateFile struct {
 	src     Source
 }
 
-// put writes the state next to the file of the keyed state, or into the manifest if it is small. It returns nil if the subtask has
-// none.
+// put writes the state next to the file of the keyed state, or into the manifest if the state is small. It returns nil if the
+// subtask has no operator state.
 func (f operatorStateFile) put(ctx context.Context, to Target, name string) (*holdfastv1.Content, error) {
 	all, err := f.src.OperatorStates(ctx, f.subtask)
 	if err != nil {
@@ -44,7 +44,7 @@ func (f operatorStateFile) put(ctx context.Context, to Target, name string) (*ho
 	return h.Proto(), nil
 }
 
-// packOwn packs the states of one operator of a chain, or returns nil if it has none.
+// packOwn packs the states of one operator of a chain, or returns nil if the operator has none.
 func packOwn(all *holdfastv1.OperatorStates, uid string) ([]byte, error) {
 	own := &holdfastv1.OperatorStates{}
 	for _, s := range all.GetStates() {
@@ -58,8 +58,8 @@ func packOwn(all *holdfastv1.OperatorStates, uid string) ([]byte, error) {
 	return proto.MarshalOptions{Deterministic: true}.Marshal(own)
 }
 
-// nativeOperatorState refers to the part of an acknowledgement that has a chain's operator state. If the part is inline, each
-// operator gets only its own states, so that the manifest does not repeat them.
+// nativeOperatorState returns a reference to the acknowledgement part that holds a chain's operator state. If the part is inline,
+// each operator gets only its own states, so that the manifest does not repeat them.
 func nativeOperatorState(h *holdfastv1.StateHandle, uid string) *holdfastv1.Content {
 	c := contentOf(h)
 	if h == nil || h.File != "" {
@@ -79,8 +79,8 @@ func nativeOperatorState(h *holdfastv1.StateHandle, uid string) *holdfastv1.Cont
 	return &holdfastv1.Content{Handle: &holdfastv1.Content_Inline{Inline: packed}}
 }
 
-// OperatorStates returns the operator states of each subtask of an operator, by index, with nil for a subtask that has none. It returns errors
-// of files, and backend.ErrDamaged.
+// OperatorStates returns an operator's operator states, indexed by subtask. The element is nil for a subtask that has none. It may
+// return a storage error or backend.ErrDamaged.
 func (r *Reader) OperatorStates(ctx context.Context, uid string) ([]*holdfastv1.OperatorStates, error) {
 	o := r.Operator(uid)
 	if o == nil {
@@ -98,8 +98,7 @@ func (r *Reader) OperatorStatesOf(ctx context.Context, uid string, subtask uint3
 	return r.operatorStates(ctx, o, func(s *holdfastv1.SubtaskSnapshot) bool { return s.Index == subtask })
 }
 
-// OperatorStateBytes returns the size of the operator state of an operator, as the manifest
-// has it.
+// OperatorStateBytes returns the size of the given operator's operator state, as recorded in the manifest.
 func (r *Reader) OperatorStateBytes(uid string) uint64 { return operatorStateBytes(r.Operator(uid)) }
 
 func operatorStateBytes(o *holdfastv1.OperatorSnapshot) (n uint64) {
@@ -152,7 +151,7 @@ func (r *Reader) readOperatorStates(ctx context.Context, o *holdfastv1.OperatorS
 	return out, nil
 }
 
-// OperatorState returns an operator state of the snapshot, or nil if it has none of this name.
+// OperatorState returns the descriptor of the named operator state, or nil if the snapshot has no such state.
 func (r *Reader) OperatorState(uid, name string) *holdfastv1.OperatorStateDescriptor {
 	for _, d := range r.Operator(uid).GetOperator().GetOperatorStates() {
 		if d.GetName() == name {

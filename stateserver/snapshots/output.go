@@ -20,13 +20,13 @@ import (
 // outputDir is the directory for the output that is copied for a manifest.
 const outputDir = "output"
 
-// maxInlineOutput is how many bytes of output a manifest may have inline. A restore puts them into one log entry, together with
-// everything else that it needs.
+// maxInlineOutput is how many bytes of output a manifest may hold inline. A restore puts those bytes into one log entry, together
+// with everything else that the restore needs.
 const maxInlineOutput = 32 << 10
 
-// putOutput adds the unpublished output to the manifest, and copies what cannot stay in place. A savepoint copies all of it,
-// because it must not depend on another directory. A checkpoint copies output from the directory of the job's restore point, and
-// output in the log that exceeds maxInlineOutput.
+// putOutput adds the unpublished output to the manifest, and copies what cannot stay in place. A savepoint copies all the output,
+// because a savepoint must not depend on another directory. A checkpoint copies output from the directory of the job's restore
+// point, and output in the log that exceeds maxInlineOutput.
 func putOutput(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source, m *holdfastv1.CheckpointMetadata) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(writers)
@@ -55,8 +55,8 @@ func putOutput(ctx context.Context, to Target, snap *coordinator.Snapshot, src S
 	return g.Wait()
 }
 
-// placeOutput decides whether a content must be copied, and whether it goes into the manifest. The parameter room is the manifest's
-// remaining space in bytes.
+// placeOutput decides whether c must be copied, and whether it goes inline into the manifest. `room` is the manifest's remaining
+// space in bytes.
 func placeOutput(to Target, c *holdfastv1.Content, room *int64) (copied, inline bool) {
 	file, size := c.GetFile(), int64(coordinator.ContentSize(c))
 	switch {
@@ -90,7 +90,8 @@ func copyUnit(ctx context.Context, to Target, name string, u *holdfastv1.OutputU
 	return h.Proto(), nil
 }
 
-// unitName is short, because a restore puts the names of all units into one log entry. The manifest records the sink.
+// unitName returns the file name of a copied unit. The name is short, because a restore puts the names of all units into one log
+// entry. The manifest records which sink a unit belongs to.
 func unitName(sink string, u *holdfastv1.OutputUnit, part int) string {
 	if len(u.Parts) > 0 || u.Pack != nil {
 		sink = fmt.Sprint(sink, "/", part, "/", u.Pack.GetUnits())
@@ -137,7 +138,7 @@ func openUnit(ctx context.Context, dir storage.Storage, u *holdfastv1.OutputUnit
 	return storage.Open(ctx, storage.WithRetry(dir, storage.DefaultRetry), h)
 }
 
-// closingDir closes the directory after the file.
+// closingDir is a file reader that also closes the file's directory when it is closed.
 type closingDir struct {
 	io.ReadCloser
 	dir storage.Storage

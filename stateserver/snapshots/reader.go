@@ -19,12 +19,12 @@ import (
 // CanonicalFormat is the value of StateSnapshot.format for files of package canonical.
 const CanonicalFormat = "canonical"
 
-// Backends finds the state backends of a node, for snapshots in their own formats.
+// Backends finds the state backends of a node, which are needed to read snapshots in a backend's own format.
 type Backends interface {
 	Get(name string) (backend.Backend, error)
 }
 
-// Reader reads one checkpoint or savepoint, from its directory or from the job that has it. It may be used by several goroutines.
+// Reader reads one checkpoint or savepoint, from its directory or from the job that owns it. A Reader is safe for concurrent use.
 type Reader struct {
 	// Disk reserves space for temporary files; it may be nil.
 	Disk *diskspace.Guard
@@ -32,12 +32,12 @@ type Reader struct {
 	snap     *metadata.Snapshot
 	files    storage.Storage
 	backends Backends
-	heads    map[string]string // the first operator of each operator's chain
+	heads    map[string]string // maps each operator to the first operator of its chain
 	job      *job              // nil if the state is in files
 }
 
-// Open reads the manifest in a directory. If backends is nil, only files in the canonical format can be read. The caller closes the Reader
-// after everything that it has opened through it.
+// Open reads the manifest in a directory. If `backends` is nil, only files in the canonical format can be read. The caller must
+// close the Reader last, after closing everything that was opened through it.
 func Open(ctx context.Context, registry *storage.Registry, backends Backends, url string) (*Reader, error) {
 	snap, err := metadata.Load(ctx, registry, url)
 	if err != nil {
@@ -80,7 +80,7 @@ func (r *Reader) BaseURL() string { return r.snap.Files.URL() }
 // Close closes the directory.
 func (r *Reader) Close() error { return r.snap.Close() }
 
-// Operator returns an operator of the snapshot, or nil if it has none with this uid.
+// Operator returns the snapshot's operator with the given uid, or nil if there is none.
 func (r *Reader) Operator(uid string) *holdfastv1.OperatorSnapshot {
 	for _, o := range r.snap.Metadata.Operators {
 		if o.Operator.GetUid() == uid {
@@ -90,7 +90,7 @@ func (r *Reader) Operator(uid string) *holdfastv1.OperatorSnapshot {
 	return nil
 }
 
-// State returns a state of the snapshot, or nil if it has none of this name.
+// State returns the descriptor of the named state, or nil if the snapshot has no such state.
 func (r *Reader) State(uid, name string) *holdfastv1.StateDescriptor {
 	for _, d := range r.Operator(uid).GetOperator().GetStates() {
 		if d.GetName() == name {
@@ -100,7 +100,7 @@ func (r *Reader) State(uid, name string) *holdfastv1.StateDescriptor {
 	return nil
 }
 
-// partFiles are the parts of one subtask, as its backend reads them.
+// partFiles gives a backend read access to the snapshot parts of one subtask.
 type partFiles struct{ s storage.Storage }
 
 // Create implements [backend.Files].

@@ -15,8 +15,8 @@ import (
 var ErrKeySpread = errors.New("the snapshot has two values for one key")
 
 // EntriesFor is like [Reader.Entries] for the key groups of a subtask, with states converted as its job declares them. If the
-// snapshot is partitioned by source partition and the subtask by key hash, the entries are sorted again, in the given scratch
-// directory if they do not fit into memory ("" means the system's default). It may also return [ErrKeySpread].
+// snapshot is partitioned by source partition and the subtask by key hash, the entries are sorted again. Entries that do not fit
+// into memory are sorted in the directory `scratch` ("" means the system's default). EntriesFor may also return [ErrKeySpread].
 func (r *Reader) EntriesFor(ctx context.Context, wanted []Wanted, space *keyedstate.SpaceConfig, scratch string) (backend.Entries, error) {
 	moved := map[uint32]bool{}
 	for _, w := range wanted {
@@ -41,7 +41,7 @@ func (r *Reader) EntriesAs(ctx context.Context, wanted []Wanted, start, end uint
 	return Evolve(r.Entries(ctx, wanted, start, end), r.evolutions(wanted))
 }
 
-// evolutions returns the conversions of the states whose declaration has changed, by state number.
+// `evolutions` returns the conversions of the states whose declaration has changed, by state number.
 func (r *Reader) evolutions(wanted []Wanted) map[uint32]*Evolution {
 	by := map[uint32]*Evolution{}
 	for _, w := range wanted {

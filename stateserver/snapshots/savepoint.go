@@ -30,8 +30,8 @@ func (s Savepoint) target() Target {
 	}
 }
 
-// Write writes the savepoint and returns its directory. If this leader has already written it completely, it is not written again. The remains
-// of an earlier, unfinished try are deleted first.
+// Write writes the savepoint and returns its directory. If this leader has already written the whole savepoint, Write does not
+// write it again. The remains of an earlier, unfinished try are deleted first.
 func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error) {
 	to := s.target()
 	whole, err := Whole(ctx, to, s.Snap)
@@ -56,10 +56,10 @@ type Outcome struct {
 	Earlier []string
 }
 
-// Tidy deletes the directories that did not become the savepoint: this leader's, and those of leaders of recent terms who were interrupted. It
-// deletes nothing before the log names the savepoint, since any of them may still become it. It never deletes what another cluster wrote,
-// because a cluster restored from a backup does not know what its predecessor recorded later. Each manifest is deleted first, so that no
-// remainder looks like a savepoint.
+// Tidy deletes the directories that did not become the savepoint: this leader's, and those of leaders of recent terms who were
+// interrupted. It deletes nothing before the log names the savepoint, since until then any of the directories may still become the
+// savepoint. It never deletes what another cluster wrote, because a cluster restored from a backup does not know what its
+// predecessor recorded later. Each manifest is deleted first, so that no partly deleted directory looks like a savepoint.
 func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 	var errs []error
 	for term := s.Term - min(before, s.Term); term <= s.Term; term++ {

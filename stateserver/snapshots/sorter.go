@@ -16,10 +16,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 )
 
-// sortBytes is how much of a state is sorted in memory; the rest spills to files.
+// sortBytes is how many bytes of a state are sorted in memory; the rest spills to files.
 const sortBytes = 64 << 20
 
-// record is an entry that is sorted by state, key group and key.
+// `record` is an entry that is sorted by state, key group and key.
 type record struct {
 	state, group uint32
 	from         uint32 // its previous key group
@@ -41,7 +41,7 @@ type sorter struct {
 	bytes  int
 	runs   runs
 	opened []*os.File
-	// The field disk reserves space for the files. The field spilled is an upper bound on their size in bytes.
+	// `disk` reserves space for the files. `spilled` is an upper bound on their size in bytes.
 	disk    *diskspace.Guard
 	spilled int64
 }
@@ -59,7 +59,7 @@ func (s *sorter) add(r record) error {
 	return s.spill()
 }
 
-// spill writes the run in memory to a private temporary file.
+// spill writes the in-memory run to a private temporary file.
 func (s *sorter) spill() error {
 	slices.SortFunc(s.run, func(a, b record) int { return compareRecords(&a, &b) })
 	if err := s.disk.TakeTemporary(context.Background(), s.bytes); err != nil {
@@ -89,7 +89,7 @@ func (s *sorter) spill() error {
 	return nil
 }
 
-// end must be called after the last record.
+// `end` finishes the input. It must be called after the last record is added.
 func (s *sorter) end() error {
 	slices.SortFunc(s.run, func(a, b record) int { return compareRecords(&a, &b) })
 	sources := []*run{{left: s.run}}
@@ -118,7 +118,7 @@ func (s *sorter) restart() error {
 	return s.end()
 }
 
-// head returns the next record without consuming it, or nil.
+// `head` returns the next record without consuming it, or nil.
 func (s *sorter) head() *record {
 	if len(s.runs) == 0 {
 		return nil
@@ -126,7 +126,7 @@ func (s *sorter) head() *record {
 	return &s.runs[0].head
 }
 
-// next consumes the next record. The result more is false at the end.
+// `next` consumes the next record. `more` is false at the end.
 func (s *sorter) next() (r record, more bool, err error) {
 	if len(s.runs) == 0 {
 		return record{}, false, nil
@@ -154,14 +154,14 @@ func (s *sorter) close() error {
 	return errors.Join(errs...)
 }
 
-// run is a sorted part of the records, in memory or in a file.
+// A `run` is a sorted sequence of records, held in memory or in a file.
 type run struct {
 	left []record
 	file *bufio.Reader
 	head record
 }
 
-// advance moves to the next record. The result more is false at the end.
+// advance moves to the next record. The result `more` is false at the end.
 func (r *run) advance() (more bool, err error) {
 	if r.file != nil {
 		more, err = r.head.read(r.file)
@@ -194,7 +194,7 @@ func (r *record) write(w *bufio.Writer) error {
 	return err
 }
 
-// read reads a record into newly allocated memory. The result more is false at the end of the file.
+// read reads a record into newly allocated memory. The result `more` is false at the end of the file.
 func (r *record) read(f *bufio.Reader) (more bool, err error) {
 	var h [recordHeader]byte
 	if _, err := io.ReadFull(f, h[:]); errors.Is(err, io.EOF) {
@@ -211,7 +211,7 @@ func (r *record) read(f *bufio.Reader) (more bool, err error) {
 	return true, err
 }
 
-// runs implements [heap.Interface], by the first record.
+// `runs` implements [heap.Interface], ordering runs by their first record.
 type runs []*run
 
 func (r runs) Len() int           { return len(r) }

@@ -16,16 +16,16 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// writers is how many files of a snapshot one node writes at a time.
+// `writers` is how many files of a snapshot one node writes at a time.
 const writers = 2
 
 // Source returns the entries of one subtask in a checkpoint. It may be called several times for the same subtask.
 type Source interface {
-	// Entries returns the entries of all its keyed states.
+	// Entries returns the entries of all the subtask's keyed states.
 	Entries(ctx context.Context, subtask coordinator.SubtaskRange, space coordinator.Space) (backend.Entries, error)
-	// OperatorStates returns the operator states of its chain, or nil.
+	// OperatorStates returns the operator states of the subtask's chain, or nil.
 	OperatorStates(ctx context.Context, subtask coordinator.SubtaskRange) (*holdfastv1.OperatorStates, error)
-	// InFlight returns its in-flight records. It is called only if the subtask's acknowledgement has such a part.
+	// InFlight returns the subtask's in-flight records. It is called only if the subtask's acknowledgement includes such records.
 	InFlight(ctx context.Context, subtask coordinator.SubtaskRange) (*holdfastv1.InFlight, error)
 	// Output opens the content of a unit of a sink.
 	Output(ctx context.Context, unit *holdfastv1.OutputUnit) (io.ReadCloser, error)
@@ -101,7 +101,7 @@ func writeManifest(ctx context.Context, to Target, snap *coordinator.Snapshot, s
 	return err
 }
 
-// Whole reports whether a snapshot and all its files exist.
+// Whole reports whether a snapshot's manifest and all its files exist.
 func Whole(ctx context.Context, to Target, snap *coordinator.Snapshot) (bool, error) {
 	m, err := metadata.Read(ctx, to.Files, to.Dir)
 	if err != nil || m.JobId != snap.JobID || m.CheckpointId != snap.Checkpoint.Id || m.TimestampMs != snap.Checkpoint.TriggeredMs {
@@ -121,10 +121,11 @@ func join(dir, name string) string {
 	return dir + "/" + name
 }
 
-// maxUIDInName keeps file names readable.
+// maxUIDInName limits the length of the uid in a file name, to keep the name readable.
 const maxUIDInName = 64
 
-// fileName includes the operator's index for uniqueness, and its uid for users.
+// fileName returns the name of a subtask's state file. The name includes the operator's index for uniqueness, and its uid for
+// readability.
 func fileName(op *holdfastv1.Operator, operator, subtask int) string {
 	uid := strings.Map(func(r rune) rune {
 		if r == ' ' {

@@ -18,19 +18,19 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/canonical"
 )
 
-// Keyed has the canonical files of one subtask, by the uid of the operator.
+// Keyed holds the canonical files of one subtask, by operator uid.
 type Keyed = map[string]*holdfastv1.StateSnapshot
 
-// Distributed is a Source whose subtasks can be written by the nodes that have their files (rule F12).
+// Distributed is a Source whose subtasks can be written by the nodes that hold those subtasks' files (rule F12).
 type Distributed interface {
 	Source
-	// Writer returns the node that should write a subtask, or "" for this one.
+	// Writer returns the node that should write a subtask, or "" for this node.
 	Writer(subtask uint64) (node string)
 	// WriteOn runs WriteKeyed on another node. It returns nil if that node has not written the files.
 	WriteOn(ctx context.Context, node string, to Target, subtask uint64) Keyed
 }
 
-// addKeyed writes the keyed state of all subtasks, and adds it to a manifest.
+// addKeyed writes the keyed state of all subtasks, and adds that state to the manifest m.
 func addKeyed(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source, m *holdfastv1.CheckpointMetadata) error {
 	others, distributed := src.(Distributed)
 	here := make(turns, writers)
@@ -66,7 +66,7 @@ func addKeyed(ctx context.Context, to Target, snap *coordinator.Snapshot, src So
 	return g.Wait()
 }
 
-// turns limits how many functions run at a time.
+// `turns` is a semaphore that limits how many functions run at a time.
 type turns chan struct{}
 
 func (t turns) take(f func()) {
@@ -117,8 +117,8 @@ func (k *keyedWriter) writeAll(ctx context.Context, to Target, spec *holdfastv1.
 	return files, nil
 }
 
-// write writes the states of an operator, in the order of their numbers. It reports whether they have lists or maps that are stored
-// by entry.
+// write writes the states of an operator, in the order of their numbers. It reports whether the states contain lists or maps that
+// are stored by entry.
 func (k *keyedWriter) write(ctx context.Context, op *holdfastv1.Operator, w io.Writer) (divided bool, err error) {
 	r, ids := k.v.Subtasks[k.index], statesOf(k.v, op.Uid)
 	h := &holdfastv1.SnapshotHeader{OperatorUid: op.Uid, MaxParallelism: k.v.KeyGroups, KeyGroupStart: r.Start, KeyGroupEnd: r.End}

@@ -18,7 +18,7 @@ const headerBytes = 8
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// AppendFrame appends a batch as a frame.
+// AppendFrame encodes b as a frame and appends it to `to`.
 func AppendFrame(to []byte, b *holdfastv1.OutputBatch) ([]byte, error) {
 	begin := len(to)
 	to = append(to, make([]byte, headerBytes)...)

@@ -23,7 +23,7 @@ type Reader struct {
 	offset int64
 }
 
-// NewReader reads frames from r, which should be buffered.
+// NewReader returns a Reader that reads frames from r, which should be buffered.
 func NewReader(r io.Reader) *Reader { return &Reader{r: r} }
 
 // Next reads a batch. It returns io.EOF after the last one, and ErrDamaged for an invalid frame.
@@ -39,7 +39,7 @@ func (r *Reader) Next() (*holdfastv1.OutputBatch, error) {
 	return b, nil
 }
 
-// raw reads a frame with its header and verifies its checksum. The result is valid until the next call.
+// `raw` reads a frame with its header and verifies its checksum. The result is valid until the next call.
 func (r *Reader) raw() ([]byte, error) {
 	r.frame = slices.Grow(r.frame[:0], headerBytes)[:headerBytes]
 	if n, err := io.ReadFull(r.r, r.frame); err != nil {
@@ -62,7 +62,7 @@ func (r *Reader) raw() ([]byte, error) {
 	return r.frame, nil
 }
 
-// growth is how much is allocated at a time for a frame, because its length may be corrupt.
+// `growth` is how many bytes are allocated at a time while reading a frame, because the frame's declared length may be corrupt.
 const growth = 256 << 10
 
 func (r *Reader) fill(size int) error {
@@ -78,7 +78,7 @@ func (r *Reader) fill(size int) error {
 	return nil
 }
 
-// short returns the error for a truncated frame, or the error of the underlying reader.
+// `short` returns the error for a truncated frame, or the error of the underlying reader.
 func (r *Reader) short(got int, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: the data ends after %d bytes of the frame that starts at byte %d", ErrDamaged, got, r.offset)

@@ -6,25 +6,25 @@ import (
 	"os"
 )
 
-// place is a position in an attempt's whole output for a sink.
+// A `place` is a position in an attempt's whole output for a sink.
 type place struct {
 	offset  int64
 	records uint64
 }
 
-// segment is one file, with the bytes in [begin, end).
+// A `segment` is one spool file, which holds the bytes in [begin, end).
 type segment struct {
 	path       string
 	begin, end int64
 }
 
-// track holds the segments of one sink in order. The last one is being written.
+// A `track` holds the segments of one sink in order. The last one is being written.
 type track struct {
 	prefix   string // of the files
 	made     int
 	segments []*segment
 	file     *os.File // the last segment; nil if the next frame starts a new one
-	start    place    // everything before it is in a completed checkpoint
+	start    place    // all output before this position is in a completed checkpoint
 	end      place
 }
 
@@ -76,7 +76,7 @@ func (t *track) seal() error {
 	return nil
 }
 
-// drop removes the segments that end before a place.
+// drop removes the segments that end before the position `to`.
 func (t *track) drop(to place) error {
 	t.start = to
 	for len(t.segments) > 0 && t.segments[0].end <= to.offset {
@@ -93,14 +93,14 @@ func (t *track) drop(to place) error {
 	return nil
 }
 
-// part is a piece of a segment.
+// A `part` is a piece of a segment.
 type part struct {
 	path string
 	at   int64
 	size int64
 }
 
-// parts returns the pieces with the bytes between two places.
+// `parts` returns the pieces of segments that hold the bytes between `from` and `to`.
 func (t *track) parts(from, to place) (out []part) {
 	for _, s := range t.segments {
 		begin, end := max(s.begin, from.offset), min(s.end, to.offset)

@@ -10,12 +10,13 @@ import (
 )
 
 const (
-	// segmentBytes is the size at which a file ends.
+	// segmentBytes is the size at which a segment file is closed.
 	segmentBytes = 8 << 20
-	// cutBytes is the minimum size at which a file ends at a cut. So less than this amount of each sink's completed output stays on
-	// the disk, and small checkpoints do not create a file each.
+	// cutBytes is the minimum size at which a cut closes a segment file. As a result, less than this amount of each sink's
+	// completed output stays on the disk, and small checkpoints do not each create a file.
 	cutBytes = 1 << 20
-	// CutsKept is the number of checkpoints whose cuts a spool remembers. It is more than can be undecided at once.
+	// CutsKept is the number of checkpoints whose cuts a spool remembers. It exceeds the number of checkpoints that can be pending
+	// at once.
 	CutsKept = 64
 )
 
@@ -30,13 +31,14 @@ type Spool struct {
 	err error
 }
 
-// cut is where a checkpoint cut the output of each sink.
+// A `cut` records the position at which a checkpoint cut the output of each sink.
 type cut struct {
 	checkpoint uint64
 	at         []place
 }
 
-// New creates a spool for a number of sinks. Its directory is created with the first batch, and must belong to this attempt alone.
+// New creates a spool for the given number of sinks. The directory is created with the first batch, and must belong to this attempt
+// alone.
 func New(dir string, sinks int) *Spool {
 	s := &Spool{dir: dir, tracks: make([]track, sinks)}
 	for i := range s.tracks {
@@ -45,7 +47,8 @@ func New(dir string, sinks int) *Spool {
 	return s
 }
 
-// Append adds a validated batch for the sink with an index. After an error every further call fails, and the attempt must end.
+// Append adds a validated batch for the sink with the given index. After an error every further call fails, and the attempt must
+// end.
 func (s *Spool) Append(sink int, b *holdfastv1.OutputBatch) error {
 	if s.err != nil {
 		return s.err
@@ -76,7 +79,7 @@ func (s *Spool) append(sink int, b *holdfastv1.OutputBatch) error {
 	return s.tracks[sink].write(frame, records, segmentBytes)
 }
 
-// Cut notes that everything appended so far belongs to a checkpoint. Checkpoint ids must rise.
+// Cut records that everything appended so far belongs to the given checkpoint. Checkpoint IDs must increase.
 func (s *Spool) Cut(checkpoint uint64) error {
 	if s.err != nil {
 		return s.err
@@ -99,8 +102,8 @@ func (s *Spool) Cut(checkpoint uint64) error {
 	return nil
 }
 
-// Units returns each sink's output in a checkpoint: everything between the cut of the newest completed checkpoint and this one's. The result
-// is false if the checkpoint was not cut here.
+// Units returns each sink's output in a checkpoint: everything between the cut of the newest completed checkpoint and the cut of
+// the given checkpoint. The result is false if the checkpoint was not cut here.
 func (s *Spool) Units(checkpoint uint64) ([]Unit, bool) {
 	for _, c := range s.cuts {
 		if c.checkpoint != checkpoint {
@@ -139,7 +142,7 @@ func (s *Spool) Completed(checkpoint uint64) (bool, error) {
 	return found, nil
 }
 
-// Size returns how many bytes are in no completed checkpoint.
+// Size returns the number of bytes that no completed checkpoint covers yet.
 func (s *Spool) Size() (n int64) {
 	for i := range s.tracks {
 		n += s.tracks[i].end.offset - s.tracks[i].start.offset

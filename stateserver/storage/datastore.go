@@ -9,16 +9,18 @@ import (
 	"time"
 )
 
-// DataStore is a directory of users' files, which connectors read and write. Unlike those of a [Storage], its files have any names, and
-// others may change them. Names are relative, with slashes. All methods may be called concurrently, and return the same kinds of errors as a Storage.
+// DataStore is a directory of users' files, which connectors read and write. Unlike the files of a [Storage], these files may have
+// any name, and other programs may change them. Names are relative, with slashes. All methods may be called concurrently, and
+// return the same kinds of errors as a Storage.
 type DataStore interface {
-	// List yields the files below dir ("" for all), in no order, and skips hidden names. The parameter depth limits the elements of
-	// a name below dir; 0 means any number. An error that concerns one file comes with that file's name, and the listing can
-	// continue after it.
+	// List yields the files below dir ("" for all), in no order, and skips hidden names. `depth` limits the number of path elements
+	// below dir; 0 means no limit. An error that concerns one file comes with that file's name, and the listing can continue after
+	// it.
 	List(ctx context.Context, dir string, depth int) iter.Seq2[DataFile, error]
-	// Stat describes a file, or fails with ErrNotFound, also for a directory.
+	// Stat describes a file. It fails with ErrNotFound if the file is missing or the name refers to a directory.
 	Stat(ctx context.Context, name string) (DataFile, error)
-	// Open reads a file from an offset below its size to its end. It fails with ErrChanged if the file has another version now.
+	// Open reads a file from `offset` to the end. `offset` must be less than the file's size. Open fails with ErrChanged if the
+	// file's version has changed.
 	Open(ctx context.Context, f DataFile, offset int64) (io.ReadCloser, error)
 	// PutIfAbsent creates a small file atomically and durably, or fails with ErrExists.
 	PutIfAbsent(ctx context.Context, name string, content []byte) error
@@ -29,16 +31,15 @@ type DataStore interface {
 	Stage(ctx context.Context, name string) (Stager, error)
 	// Reveal makes a staged file visible. It fails with ErrNotFound if the file is no longer staged.
 	Reveal(ctx context.Context, f StagedFile) error
-	// Sweep removes each staged file for which the function obsolete returns true. That function gets the last element of the
-	// file's name.
+	// Sweep removes each staged file for which `obsolete` returns true. `obsolete` receives the last element of the file's name.
 	Sweep(ctx context.Context, obsolete func(base string) bool) error
 
 	Close() error
 }
 
-// DataScheme is a scheme that has data stores.
+// DataScheme is a scheme that supports data stores.
 type DataScheme interface {
-	// OpenData is like [Scheme.Open]. The parameter temp is a local directory for buffers.
+	// OpenData is like [Scheme.Open]. `temp` is a local directory for buffers.
 	OpenData(root, dir Location, temp string) (DataStore, error)
 }
 
@@ -48,7 +49,7 @@ type DataFile struct {
 	Size int64
 	// Version changes when the content does.
 	Version string
-	// Modified is when the content last changed. It is zero in a store whose files appear complete.
+	// Modified is when the content last changed. It is zero in a store whose files become visible only once they are complete.
 	Modified time.Time
 }
 
@@ -61,7 +62,7 @@ type Stager interface {
 	Abort()
 }
 
-// StagedFile has what any process needs to reveal a file. It is stored as JSON.
+// StagedFile holds the information that any process needs to reveal a file. It is stored as JSON.
 type StagedFile struct {
 	Name string `json:"name"`
 	// Upload and ETags identify a multipart upload and its parts.
@@ -89,7 +90,7 @@ func Hidden(name string) bool {
 	return false
 }
 
-// DataScheme returns the scheme of a name, if it has data stores.
+// DataScheme returns the named scheme, if that scheme supports data stores.
 func (r *Registry) DataScheme(name string) (DataScheme, bool) {
 	s, ok := r.schemes[name].(DataScheme)
 	return s, ok

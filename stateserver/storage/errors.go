@@ -23,9 +23,9 @@ var (
 	ErrInvalidName = errors.New("invalid name")
 	// ErrRefused means that a directory is outside the allowed roots.
 	ErrRefused = errors.New("refused")
-	// ErrUnknownScheme means that the node does not have the scheme.
+	// ErrUnknownScheme means that the node does not support the scheme.
 	ErrUnknownScheme = errors.New("unknown scheme")
-	// ErrNoFiles means that the storage is jobmanager, which holds no files.
+	// ErrNoFiles means that the storage is the jobmanager storage, which holds no files.
 	ErrNoFiles = errors.New("this checkpoint storage cannot hold files")
 	// ErrRejected means that the server refuses an option in the node's settings.
 	ErrRejected = errors.New("rejected")
@@ -35,17 +35,17 @@ var (
 	ErrContent = errors.New("wrong content")
 )
 
-// permanent lists the kinds that are not retried.
+// `permanent` lists the kinds of errors that are not retried.
 var permanent = []error{
 	ErrNotFound, ErrAccessDenied, ErrNoSpace, ErrCorrupt, ErrInvalidName, ErrRefused, ErrUnknownScheme, ErrNoFiles, ErrTooLarge, ErrRejected,
 	ErrContent,
 	context.Canceled,
 }
 
-// Error is a failure at one file or directory of a storage.
+// Error describes a failed operation on one file or directory of a storage.
 type Error struct {
 	Op     string // what was tried, as in "write"
-	URL    string // full: scheme, authority and path
+	URL    string // the full URL: scheme, authority and path
 	Kind   error  // one of the kinds above, or nil if unclassified
 	Err    error  // the cause
 	Remedy string // what to do about it; may be empty
@@ -68,7 +68,7 @@ func (e *Error) Error() string {
 	return s
 }
 
-// Unwrap gives errors.Is both the kind and the cause.
+// Unwrap returns both the kind and the cause, so that errors.Is matches either.
 func (e *Error) Unwrap() []error {
 	var errs []error
 	if e.Kind != nil {
@@ -80,7 +80,7 @@ func (e *Error) Unwrap() []error {
 	return errs
 }
 
-// OSKind classifies an error of the operating system, and returns nil if it fits no kind.
+// OSKind classifies an operating system error, and returns nil if it fits no kind.
 func OSKind(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -96,7 +96,7 @@ func OSKind(err error) error {
 	}
 }
 
-// Permanent reports whether a retry is useless.
+// Permanent reports whether err is permanent, so that a retry cannot succeed.
 func Permanent(err error) bool {
 	for _, p := range permanent {
 		if errors.Is(err, p) {

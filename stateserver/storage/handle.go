@@ -7,8 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// DefaultInlineThreshold is how many bytes stay inline in a handle, Flink's
-// default of execution.checkpointing.data-inline-threshold (20 kb).
+// DefaultInlineThreshold is the largest number of bytes that a handle stores inline. It matches Flink's default for
+// execution.checkpointing.data-inline-threshold (20 kb).
 const DefaultInlineThreshold = 20 << 10
 
 // DefaultWorkers is how many files are read or checked at a time.
@@ -17,21 +17,21 @@ const DefaultWorkers = 4
 // DefaultMaxInline is the jobmanager storage's limit for one handle: 5 MiB, as in Flink's JobManagerCheckpointStorage.
 const DefaultMaxInline = 5 << 20
 
-// FileHandle refers to a committed file, and has the size and hashes that its content must match.
+// FileHandle refers to a committed file, and records the size and hashes that its content must match.
 type FileHandle struct {
 	Path   string // relative to the job's or the savepoint's directory
 	Size   int64  // bytes
 	SHA256 [sha256.Size]byte
-	// Tail has the last bytes of the file, up to tailSize. If a format ends in checksums of its content, they identify the file
-	// without a full read. "" means unknown.
+	// Tail holds the last bytes of the file, up to tailSize. If a format ends in checksums of its content, those checksums identify
+	// the file without a full read. "" means unknown.
 	Tail string
 }
 
-// tailSize is the length of a Tail: the trailer of the canonical format.
+// tailSize is the length of a Tail, which is the size of the canonical format's trailer.
 const tailSize = 48
 
-// Handle is the contents of one snapshot file: either the bytes themselves or a
-// file. The zero value is an inline handle without bytes.
+// Handle represents the contents of one snapshot file. It either holds the bytes inline or refers to a file. The zero value is an
+// empty inline handle.
 type Handle struct {
 	Inline []byte
 	File   *FileHandle // set: Inline is nil
@@ -45,7 +45,7 @@ func (h Handle) Size() int64 {
 	return int64(len(h.Inline))
 }
 
-// Proto returns the handle as manifests and the log hold it. It shares Inline.
+// Proto returns the handle in the form that manifests and the log store. The result shares the bytes of Inline.
 func (h Handle) Proto() *holdfastv1.Content {
 	if h.File == nil {
 		return &holdfastv1.Content{Handle: &holdfastv1.Content_Inline{Inline: h.Inline}}

@@ -59,7 +59,7 @@ func (h *HandleWriter) write(p []byte) (int, error) {
 	return f.Write(p)
 }
 
-// Commit returns the handle. If the content is a file, that is now durable and visible.
+// Commit returns the handle. If the content is a file, the file is now durable and visible.
 func (h *HandleWriter) Commit() (Handle, error) {
 	if h.file == nil {
 		return Handle{Inline: slices.Clip(h.inline)}, nil

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// jobManager is the storage without files.
+// jobManager is the storage that keeps all content inline and has no files.
 type jobManager struct{ max int64 }
 
 // NewJobManager returns the equivalent of Flink's JobManagerCheckpointStorage. It has no files: each handle carries up to maxInline
@@ -67,7 +67,7 @@ type Wrapper interface {
 	Unwrap() Storage
 }
 
-// maxInlineOf returns the limit of a storage without files, and 0 for any other.
+// maxInlineOf returns the handle size limit of a storage without files, and 0 for any other.
 func maxInlineOf(s Storage) int64 {
 	for {
 		if i, ok := s.(InlineOnly); ok {

@@ -19,13 +19,13 @@ type Location struct {
 // Hadoop's configuration. An ambiguous URL is not repaired, but refused with ErrInvalidName.
 func ParseLocation(raw string) (Location, error) { return parseLocation(raw, `%?#\`) }
 
-// ParseDataLocation is ParseLocation for users' files, whose directories may have % and #. Nothing is unescaped.
+// ParseDataLocation is like ParseLocation, but for users' files, whose directory names may contain % and #. Nothing is unescaped.
 func ParseDataLocation(raw string) (Location, error) { return parseLocation(raw, `?\`) }
 
-// credentials matches the start of a URL that has a user, or a key whose secret has a slash.
+// `credentials` matches the start of a URL that contains a user name, or an access key whose secret contains a slash.
 var credentials = regexp.MustCompile(`(?s)^(?:((?i:s3[ap]?)://)[^/]*:.*|([^/]+:/{2})[^/]*)@`)
 
-// WithoutCredentials returns a URL for a message, with stars in place of any user and secret.
+// WithoutCredentials returns the URL with asterisks in place of any user name and secret, for use in messages.
 func WithoutCredentials(url string) string { return credentials.ReplaceAllString(url, "$1$2***@") }
 
 func parseLocation(raw, forbidden string) (Location, error) {

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// Meter measures the progress of a restore or an upload. It travels in a context: the contents of handles
-// that are read or written with that context count. All methods may be called concurrently, and those that
-// count do nothing on a nil Meter.
+// Meter measures the progress of a restore or an upload. A context carries the Meter, which counts the bytes of every handle that
+// is read or written with that context. All methods may be called concurrently, and the counting methods do nothing on a nil Meter.
 type Meter struct {
 	began                         time.Time
 	bytes, total, entries, others atomic.Uint64
@@ -19,7 +18,7 @@ func NewMeter() *Meter { return &Meter{began: time.Now()} }
 
 type meterKey struct{}
 
-// WithMeter returns a context in which m counts.
+// WithMeter returns a context that carries m.
 func WithMeter(ctx context.Context, m *Meter) context.Context {
 	return context.WithValue(ctx, meterKey{}, m)
 }
@@ -30,7 +29,7 @@ func MeterOf(ctx context.Context) *Meter {
 	return m
 }
 
-// Restart resets bytes and entries to 0. The parameter total is the expected number of bytes, or 0 if it is unknown.
+// Restart resets the byte and entry counts to 0. `total` is the expected number of bytes, or 0 if it is unknown.
 func (m *Meter) Restart(total uint64) {
 	if m != nil {
 		m.others.Add(m.bytes.Swap(0) + m.entries.Swap(0))
@@ -58,10 +57,10 @@ func (m *Meter) Step() {
 	}
 }
 
-// Reading is what a meter shows at one moment.
+// Reading holds the values of a Meter at one moment.
 type Reading struct {
 	Bytes, TotalBytes, Entries uint64
-	// Steps rises with every kind of work, and only with work.
+	// Steps increases whenever any kind of work is done, and never otherwise.
 	Steps   uint64
 	Elapsed time.Duration
 }

@@ -15,7 +15,7 @@ const (
 	TaskOwnedDir = "taskowned"
 )
 
-// maxName limits a whole name to what S3 allows for a key, less space for the directory's prefix.
+// maxName limits the length of a whole name. It is S3's maximum key length, minus room for the directory's prefix.
 const maxName = 768
 
 // maxElement limits one element of a name, leaving space for the prefix of an unfinished file.

@@ -10,8 +10,8 @@ import (
 	"io"
 )
 
-// Open returns a reader that verifies the content of a handle as it is read. Trust the content only once the reader has returned io.EOF: if
-// size or hash do not match, it returns an error of kind ErrCorrupt instead.
+// Open returns a reader that verifies the content of a handle as it is read. Trust the content only once the reader has returned
+// io.EOF: if the size or the hash does not match, the reader returns an error of kind ErrCorrupt instead.
 func Open(ctx context.Context, s Storage, h Handle) (io.ReadCloser, error) {
 	if h.File == nil {
 		return io.NopCloser(bytes.NewReader(h.Inline)), nil
@@ -71,7 +71,7 @@ func corrupt(url, format string, args ...any) error {
 	return &Error{Op: "read", URL: url, Kind: ErrCorrupt, Err: fmt.Errorf(format, args...)}
 }
 
-// judge returns io.EOF if the file matches its handle.
+// `judge` returns io.EOF if the file matches its handle, and an error otherwise.
 func (c *checkedReader) judge() error {
 	switch {
 	case c.size < c.want.Size:

@@ -9,14 +9,14 @@ import (
 	"sync"
 )
 
-// skipAhead is the distance up to which a ReaderAt discards bytes from its stream instead of requesting another range. It is about
-// the cost of a request.
+// skipAhead is the distance up to which a ReaderAt discards bytes from its stream instead of requesting another range. Reading that
+// many bytes costs about as much as a request.
 const skipAhead = 256 << 10
 
 // ReaderAt provides random access to the content of a handle. It checks size and tail but no hash, so it suits formats with their
 // own checksums. Reads at rising offsets share one stream, so reading a file block by block takes one request.
 //
-// It is safe for concurrent use, but serializes reads.
+// A ReaderAt is safe for concurrent use, but serializes reads.
 type ReaderAt struct {
 	ctx  context.Context
 	s    Storage
@@ -67,7 +67,7 @@ func (r *ReaderAt) checkTail() error {
 	return nil
 }
 
-// Size returns the number of bytes.
+// Size returns the size of the content in bytes.
 func (r *ReaderAt) Size() int64 {
 	if r.all != nil {
 		return r.all.Size()
@@ -106,7 +106,7 @@ func tailAt(p []byte, tail string) (int, error) {
 	return n, nil
 }
 
-// read fills p, which lies within the file. Caller holds mu.
+// read fills p from the offset `off`. The range must lie within the file. The caller holds mu.
 func (r *ReaderAt) read(p []byte, off int64) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
@@ -126,7 +126,7 @@ func (r *ReaderAt) read(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// seek moves to off, by skipping ahead in the stream or by opening a new one.
+// seek moves to the offset `off`, by skipping ahead in the stream or by opening a new one.
 func (r *ReaderAt) seek(off int64) error {
 	if r.stream != nil && r.at <= off && off-r.at <= skipAhead {
 		n, err := io.CopyN(io.Discard, r.stream, off-r.at)

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// DeleteOwn deletes the files below dir for which the function own reports true, and returns their number. If there are no other
-// files, it also removes unfinished files and the directories. Otherwise it returns the names of the others, which stay. Names are
+// DeleteOwn deletes the files below dir for which `own` reports true, and returns how many it deleted. If there are no other files,
+// it also removes unfinished files and the directories. Otherwise it keeps the other files and returns their names. Names are
 // relative to s.
 func DeleteOwn(ctx context.Context, s Storage, dir string, own func(name string) bool) (deleted int, others []string, err error) {
 	all, err := ListAll(ctx, s, dir)
@@ -38,8 +38,8 @@ func DeleteOwn(ctx context.Context, s Storage, dir string, own func(name string)
 
 var unfinishedName = regexp.MustCompile(`^\.tmp-[A-Z2-7]{12}-.`)
 
-// UnfinishedPath returns a new path at which a file system keeps a file until it is committed. The path is beside dest, so that a
-// rename commits the file, and is hidden from listings.
+// UnfinishedPath returns a new path at which a file system keeps a file until the file is committed. The path is beside dest, so
+// that a rename commits the file, and is hidden from listings.
 func UnfinishedPath(dest string) string {
 	return path.Join(path.Dir(dest), ".tmp-"+rand.Text()[:12]+"-"+path.Base(dest))
 }

@@ -12,8 +12,8 @@ import (
 // probeSize is how many bytes Probe writes.
 const probeSize = 1 << 10
 
-// Probe writes a small file, reads it, and deletes it, so that a job learns at its
-// start that its directory cannot be used, and why.
+// Probe writes a small file, reads it, and deletes it, so that a starting job learns at once whether its directory is unusable, and
+// why.
 func Probe(ctx context.Context, s Storage) error {
 	if maxInlineOf(s) > 0 {
 		return nil
@@ -40,10 +40,10 @@ var probeName = regexp.MustCompile(`^(probe|mark)-[0-9a-f]{16}$`)
 // IsProbe reports whether a file was named by [Probe] or [PlantMark].
 func IsProbe(name string) bool { return probeName.MatchString(name) }
 
-// markText is the content of a mark.
+// markText is the content of the file that PlantMark writes.
 const markText = "Holdfast looks whether every node sees this directory. The file may be deleted when no job starts.\n"
 
-// PlantMark writes a small file that other nodes look for with CheckMark. The caller deletes it by its name.
+// PlantMark writes a small file that other nodes look for with CheckMark. The caller must delete the file, using the returned name.
 func PlantMark(ctx context.Context, s Storage) (name string, err error) {
 	name = "mark-" + randomHex(8)
 	_, err = write(ctx, s, name, []byte(markText))
@@ -63,7 +63,7 @@ func CheckMark(ctx context.Context, s Storage, name string) error {
 	return err
 }
 
-// write writes one small file.
+// `write` writes one small file.
 func write(ctx context.Context, s Storage, name string, contents []byte) (FileHandle, error) {
 	w, err := Create(ctx, s, name)
 	if err != nil {

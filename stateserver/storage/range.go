@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// CheckRange validates a read of a length at an offset in a file of the given size, and returns the length; a negative length means
-// up to the end. A range beyond the end yields an error of kind ErrCorrupt that names the URL.
+// CheckRange validates a read of `length` bytes at `offset` in a file of the given size, and returns the number of bytes to read. A
+// negative `length` reads to the end. A range beyond the end yields an error of kind ErrCorrupt that names the URL.
 func CheckRange(url string, size, offset, length int64) (int64, error) {
 	if length < 0 {
 		length = size - offset
@@ -21,7 +21,7 @@ func CheckRange(url string, size, offset, length int64) (int64, error) {
 	return length, nil
 }
 
-// ReadRange fills p from an offset of a file, with one request.
+// ReadRange fills p from the named file, starting at `offset`. It makes one request.
 func ReadRange(ctx context.Context, s Storage, name string, p []byte, offset int64) error {
 	r, err := s.Open(ctx, name, offset, int64(len(p)))
 	if err != nil {

@@ -11,13 +11,13 @@ import (
 
 // Scheme opens the storages of one URL scheme.
 type Scheme interface {
-	// Open returns the storage of a directory at or below root. It returns ErrRefused for a path that leaves root in a way that its
-	// name does not show, and ErrInvalidName for one that the scheme cannot interpret. The root must exist, but the directory need
-	// not. ctx applies only to this call.
+	// Open returns the storage of a directory at or below `root`. It returns ErrRefused for a path that escapes the root in a way
+	// that the name does not show, and ErrInvalidName for a path that the scheme cannot interpret. The root must exist, but the
+	// directory need not. ctx applies only to this call.
 	Open(ctx context.Context, root, dir Location) (Storage, error)
 }
 
-// Registry has the schemes and roots of a node. It is safe for concurrent use.
+// Registry holds the schemes and roots of a node. It is safe for concurrent use.
 type Registry struct {
 	roots   Roots
 	schemes map[string]Scheme
@@ -31,8 +31,8 @@ func NewRegistry(roots Roots, schemes map[string]Scheme) *Registry {
 	return &Registry{roots: roots, schemes: maps.Clone(schemes), calls: map[string]*calls{}}
 }
 
-// Open returns the storage of a directory that lies below an allowed root. It fails with ErrInvalidName, ErrUnknownScheme, ErrRefused or an
-// error of the scheme. The caller closes the storage, every call of which has a deadline.
+// Open returns the storage of a directory that lies below an allowed root. It fails with ErrInvalidName, ErrUnknownScheme,
+// ErrRefused or an error of the scheme. Every call on the storage has a deadline. The caller must close the storage.
 func (r *Registry) Open(ctx context.Context, url string) (Storage, error) {
 	root, dir, err := r.Check(url)
 	if err != nil {
@@ -67,7 +67,7 @@ func (r *Registry) callsTo(root string) *calls {
 	return all
 }
 
-// Check makes those checks of Open that need no access to the storage: the form of the URL, its scheme and the allowed roots.
+// Check performs the checks of Open that need no access to the storage: the form of the URL, its scheme and the allowed roots.
 func (r *Registry) Check(url string) (root, dir Location, err error) {
 	dir, err = ParseLocation(url)
 	if err != nil {

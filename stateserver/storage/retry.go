@@ -47,7 +47,7 @@ func retry[T any](ctx context.Context, p RetryPolicy, f func() (T, error)) (T, e
 	}
 }
 
-// Put writes one file by calling the function write, and starts over after a transient failure.
+// Put writes one file by calling `write`, and starts over after a transient failure.
 func Put(ctx context.Context, s Storage, name string, p RetryPolicy, write func(io.Writer) error) (FileHandle, error) {
 	return retry(ctx, p, func() (FileHandle, error) {
 		w, err := Create(ctx, s, name)
@@ -72,14 +72,14 @@ func PutHandle(ctx context.Context, s Storage, name string, threshold int64, p R
 	})
 }
 
-// retrying is a storage whose calls are retried.
+// `retrying` is a storage whose calls are retried.
 type retrying struct {
 	Storage
 	p RetryPolicy
 }
 
-// WithRetry wraps s so that failed calls are retried. Writes are the exception, because their bytes are not kept. A reader that breaks
-// continues where it was.
+// WithRetry wraps s so that failed calls are retried. Writes are the exception, because their bytes are not kept. After a failed
+// read, a reader resumes at the same offset.
 func WithRetry(s Storage, p RetryPolicy) Storage { return &retrying{Storage: s, p: p} }
 
 func (r *retrying) Unwrap() Storage { return r.Storage }
@@ -143,7 +143,7 @@ func (r *resumedReader) Read(p []byte) (int, error) {
 	n, err := r.read(p)
 	if n > 0 || err == nil || errors.Is(err, io.EOF) || Permanent(err) || r.ctx.Err() != nil {
 		if n > 0 && !errors.Is(err, io.EOF) {
-			err = nil // the next Read reports it if it persists
+			err = nil // the next Read reports the error if it persists
 		}
 		return n, err
 	}

@@ -14,7 +14,7 @@ type Roots struct {
 // ParseRoots parses the URLs of roots.
 func ParseRoots(urls []string) (Roots, error) { return parseRoots(urls, ParseLocation) }
 
-// ParseDataRoots is ParseRoots for users' files.
+// ParseDataRoots is like ParseRoots, but for users' files.
 func ParseDataRoots(urls []string) (Roots, error) { return parseRoots(urls, ParseDataLocation) }
 
 func parseRoots(urls []string, parse func(string) (Location, error)) (Roots, error) {
@@ -63,7 +63,8 @@ func (r Roots) String() string {
 	return strings.Join(names, ", ")
 }
 
-// Below returns the slash-separated path from root to l, which is "" for root itself. ok reports whether l is root or below it.
+// Below returns the slash-separated path from `root` to l, which is "" for the root itself. `ok` reports whether l is the root or
+// below it.
 func (l Location) Below(root Location) (rel string, ok bool) {
 	if l.Scheme != root.Scheme || !strings.EqualFold(l.Authority, root.Authority) {
 		return "", false

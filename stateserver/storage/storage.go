@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Storage is one directory of files. Names are relative to it, use slashes, and must pass CheckName. Where a directory is expected,
-// "" means the storage's own.
+// Storage is one directory of files. Names are relative to that directory, use slashes, and must pass CheckName. Where a directory
+// is expected, "" means the storage's own directory.
 //
 // All methods may be called concurrently, and by several processes.
 //
@@ -20,7 +20,7 @@ import (
 // # Errors
 //
 // Each error is an *Error with the operation, the full URL and one of the kinds in errors.go. When a context ends, the operation
-// fails with its error.
+// fails with the context's error.
 type Storage interface {
 	// URL names the directory in messages and manifests, as in s3://bucket/prefix.
 	URL() string
@@ -28,11 +28,11 @@ type Storage interface {
 	// Create starts a file, creating its directories. The file is invisible until Commit. ctx applies to all writes, not only to
 	// this call.
 	//
-	// It may return ErrAccessDenied, ErrNoSpace or ErrUnavailable. A storage without files returns ErrNoFiles.
+	// Create may return ErrAccessDenied, ErrNoSpace or ErrUnavailable. A storage without files returns ErrNoFiles.
 	Create(ctx context.Context, name string) (Writer, error)
 
-	// Open reads length bytes from offset; a negative length means to the end. A range beyond the end yields ErrCorrupt, either
-	// from Open or from the read that reaches the end. ctx applies to all reads.
+	// Open reads `length` bytes from `offset`. A negative `length` reads to the end. A range beyond the end yields ErrCorrupt,
+	// either from Open or from the read that reaches the end. ctx applies to all reads.
 	//
 	// ErrNotFound.
 	Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error)
@@ -47,16 +47,16 @@ type Storage interface {
 	// Delete removes a file. A missing file is not an error.
 	Delete(ctx context.Context, name string) error
 
-	// DeleteAll removes the files that List yields for dir, unfinished files, and the directories that are empty then, dir
-	// included. A missing directory is not an error. Nobody may write below dir meanwhile. Use [DeleteOwn] where somebody else may
-	// have put files there.
+	// DeleteAll removes the files that List yields for dir, unfinished files, and the directories that this leaves empty, including
+	// dir. A missing directory is not an error. Nobody may write below dir meanwhile. Use [DeleteOwn] where somebody else may have
+	// put files there.
 	DeleteAll(ctx context.Context, dir string) error
 
 	// DeleteUnfinished removes the unfinished files below dir that were last written before the given time, by the storage's clock.
-	// It returns their number.
+	// It returns how many it removed.
 	DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error)
 
-	// Close releases the connections. All writers and readers must be done.
+	// Close releases the connections. All writers and readers must already be closed.
 	Close() error
 }
 
@@ -64,8 +64,8 @@ type Storage interface {
 type Writer interface {
 	io.Writer
 
-	// Commit makes the file durable, then visible. After an error it is unknown
-	// whether the file is visible; if so, it is complete.
+	// Commit makes the file durable, then visible. After an error it is unknown whether the file is visible; a visible file is
+	// always complete.
 	Commit() error
 
 	// Abort discards the file. After Commit it does nothing, so that it can be deferred.
@@ -76,5 +76,5 @@ type Writer interface {
 type FileInfo struct {
 	Name     string    // relative to the storage
 	Size     int64     // bytes
-	Modified time.Time // when it was written, by the clock of the storage
+	Modified time.Time // when the file was written, according to the storage's clock
 }

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// sub is a directory of another storage.
+// `sub` is a storage for a subdirectory of another storage.
 type sub struct {
 	s   Storage
 	dir string
 }
 
-// Sub returns the directory dir of s as a storage of its own. It shares the resources of s, and needs no Close.
+// Sub returns the directory dir of s as a storage of its own. The result shares the resources of s, and needs no Close.
 func Sub(s Storage, dir string) Storage {
 	if dir == "" {
 		return s
@@ -70,7 +70,7 @@ func (s *sub) DeleteUnfinished(ctx context.Context, dir string, before time.Time
 
 func (*sub) Close() error { return nil }
 
-// JoinURL returns the URL of a name below a storage's.
+// JoinURL appends a name to the URL of a storage.
 func JoinURL(url, name string) string {
 	if name == "" {
 		return url

@@ -20,28 +20,28 @@ const (
 	wholeLimit = 10 * time.Minute
 	// partingLimit is how long a call may take to return after its context has ended.
 	partingLimit = 250 * time.Millisecond
-	// maxHanging limits the abandoned calls to one root that are still running. Each holds a goroutine, and on a mount also a
+	// maxHanging limits how many abandoned calls to one root may still be running. Each holds a goroutine, and on a mount also a
 	// thread.
 	maxHanging = 100
-	// pieceSize is the most that one call reads or writes.
+	// pieceSize is the most bytes that one call reads or writes.
 	pieceSize = 256 << 10
 )
 
-// calls tracks the calls to one root.
+// `calls` tracks the calls to one root.
 type calls struct{ hanging atomic.Int32 }
 
-// call is a function with its deadline.
+// A `call` is a function together with its deadline.
 type call[T any] struct {
 	op, url string
 	limit   time.Duration
 	do      func() (T, error)
-	// The function late receives the result of an abandoned call, in that call's goroutine. It may be nil.
+	// `late` receives the result of an abandoned call, in that call's goroutine. It may be nil.
 	late func(T, error)
-	// The flag parting marks a call that releases something. Such calls are made even beyond maxHanging.
+	// `parting` marks a call that releases a resource. Such calls are made even beyond maxHanging.
 	parting bool
 }
 
-// run waits until a call returns, its deadline passes or ctx ends. givenUp reports that the call is still running.
+// run starts c, and waits until c returns, its deadline passes or ctx ends. givenUp is true if the call is still running.
 func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool, err error) {
 	if n := all.hanging.Load(); n >= maxHanging && !c.parting {
 		return out, false, &Error{
@@ -89,7 +89,7 @@ func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool
 
 const silentRemedy = "check that its server is running and can be reached from this node"
 
-// bounded is a storage whose calls have a deadline.
+// `bounded` is a storage whose calls have a deadline.
 type bounded struct {
 	s   Storage
 	all *calls
@@ -101,7 +101,7 @@ func (b *bounded) Unwrap() Storage { return b.s }
 // URL implements [Storage].
 func (b *bounded) URL() string { return b.s.URL() }
 
-// The function one runs a call that leaves nothing open.
+// `one` runs a call that leaves nothing open.
 func one[T any](ctx context.Context, b *bounded, op, name string, limit time.Duration, do func(ctx context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -142,7 +142,7 @@ func (b *bounded) Close() error {
 	return err
 }
 
-// listed is the result of one step of a listing.
+// `listed` is the result of one step of a listing.
 type listed struct {
 	info FileInfo
 	err  error
@@ -186,7 +186,7 @@ func (b *bounded) Create(ctx context.Context, name string) (Writer, error) {
 		do: func() (Writer, error) { return b.s.Create(ctx, name) },
 		late: func(w Writer, err error) {
 			if err == nil {
-				_ = w.Abort() // any remainder is later deleted by its age
+				_ = w.Abort() // any leftover is deleted later, once it is old enough
 			}
 		},
 	})
@@ -282,7 +282,7 @@ type boundedReader struct {
 	cancel context.CancelFunc
 	in     io.ReadCloser
 	piece  []byte
-	rest   []byte // the part of the field piece that has not been returned yet
+	rest   []byte // the part of the field `piece` that has not been returned yet
 	after  error  // the error of the call that filled the buffer, returned after the unread bytes
 	gone   error  // set if a call was abandoned; that call closes the underlying reader when it returns
 }
@@ -301,7 +301,7 @@ func (r *boundedReader) Read(p []byte) (int, error) {
 	}
 	err := r.after
 	if !errors.Is(err, io.EOF) {
-		r.after = nil // the next call reports it if it persists
+		r.after = nil // the next call reports the error if it persists
 	}
 	return n, err
 }

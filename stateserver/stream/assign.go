@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// openState gives an attempt the state of a backend on this host. The caller holds mu.
+// openState opens an attempt's state in a backend on this host. The caller holds mu.
 func (x *session) openState(f facts) {
 	if id := f.assign.RestoredCheckpointId; id != 0 {
 		x.log.Info("restoring the state of a subtask", "token", f.subtask.Token, "subtask", f.assign.SubtaskIndex, "checkpoint", id)
@@ -23,7 +23,7 @@ func (x *session) openState(f facts) {
 	})
 }
 
-// loadState fills the log's state of an attempt that begins from a snapshot. The caller holds mu.
+// loadState loads a snapshot into the log as the state of an attempt that starts from that snapshot. The caller holds mu.
 func (x *session) loadState(f facts) {
 	x.log.Info("loading the state of a subtask into the log", "token", f.subtask.Token, "subtask", f.assign.SubtaskIndex, "checkpoint", f.assign.RestoredCheckpointId)
 	x.prepare(f, func(ctx context.Context) (*hosting.State, error) {
@@ -31,9 +31,9 @@ func (x *session) loadState(f facts) {
 	})
 }
 
-// prepare sends a newly taken attempt to the client, once the function load has opened its keyed state and its operator state has
-// been read. Both steps run in the background. The function load returns the state on this host, or nil if the state is in the log.
-// The caller holds mu.
+// prepare sends a newly taken attempt to the client, once `load` has opened the attempt's keyed state and the operator state has
+// been read. Both steps run in the background. `load` returns the state on this host, or nil if the state is in the log. The caller
+// holds mu.
 func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.State, error)) {
 	x.hold.opening, x.hold.restore = true, storage.NewMeter()
 	token, ctx := x.hold.token, storage.WithMeter(x.hold.ctx, x.hold.restore)
@@ -54,7 +54,7 @@ func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.Stat
 			return
 		}
 		if state != nil {
-			x.hold.state = &hostState{session: x, state: state} // even if the attempt has ended, so that drop releases the state
+			x.hold.state = &hostState{session: x, state: state} // even if the attempt has ended, so that `drop` releases the state
 		}
 		if err != nil {
 			x.openFailed(ctx, token, err)
@@ -65,10 +65,10 @@ func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.Stat
 	})
 }
 
-// piecedValueBytes is the largest value that may come in pieces.
+// piecedValueBytes is the size of the largest value that may arrive in pieces.
 const piecedValueBytes = 16 << 20
 
-// assigned gives an attempt to the client. The caller holds mu.
+// `assigned` hands an attempt to the client. The caller holds mu.
 func (x *session) assigned(f facts) {
 	f.assign.OperatorStateMessages = uint32(len(f.restored))
 	if _, onHost := x.hold.state.(*hostState); onHost && f.assign.CheckpointsEnabled && x.divides() {
@@ -88,11 +88,11 @@ func (x *session) assigned(f facts) {
 	x.poke() // barriers have waited
 }
 
-// openFailed tells the log that the attempt cannot begin. The caller holds mu.
+// openFailed records in the log that the attempt cannot begin. The caller holds mu.
 func (x *session) openFailed(ctx context.Context, token uint64, err error) {
 	e := hosting.FailureOf(err)
 	if ctx.Err() != nil || e == nil {
-		return // the method follow tells the client what happened to the attempt
+		return // `follow` tells the client what happened to the attempt
 	}
 	if to := (hosting.Elsewhere{}); errors.As(err, &to) {
 		x.moves.sendAway(to.Address, "this node cannot read the snapshot that the subtask begins with")
@@ -101,7 +101,7 @@ func (x *session) openFailed(ctx context.Context, token uint64, err error) {
 	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 }
 
-// failAttempt reports a failure of the host to the log, as a failure of the attempt.
+// failAttempt records a host-side failure in the log as a failure of the attempt.
 func (x *session) failAttempt(h held, class holdfastv1.FailureClass, e *holdfastv1.Error) {
 	x.submit(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 		SubtaskId: h.subtask, FencingToken: h.token, FailureClass: class, Error: failure.Clip(e), TimeMs: x.node.Now().UnixMilli(), Jitter: link.Jitter(),

@@ -26,35 +26,34 @@ const (
 	barrierPassed
 )
 
-// barrier is the newest barrier that a stream has sent.
+// `barrier` describes the newest checkpoint barrier that a stream has sent.
 type barrier struct {
 	checkpoint uint64
 	state      barrierState
 	startDelay time.Duration
-	// alignment is nil unless a barrier of another subtask came first.
+	// `alignment` is nil unless a barrier from another subtask arrived first.
 	alignment        *uint64
 	sentAt, passedAt time.Time
-	// The field time is the event time at the cut. passedOn is the watermark that the client had passed on by then, if a reader
-	// needs it.
+	// `time` is the event time at the cut. passedOn is the watermark that the client had passed on by then, if a reader needs it.
 	time, passedOn *watermark.Mark
-	// end is nil unless the cut is after the end of the input.
+	// `end` is nil unless the cut is after the end of the input.
 	end *cutAtEnd
 }
 
-// barriers drives the checkpoints of the attempt that a stream holds. session.mu guards it.
+// `barriers` drives the checkpoints of the attempt that a stream holds. session.mu guards it.
 type barriers struct {
 	x      *session
 	newest barrier
-	// aligned is the newest checkpoint whose barrier has come on all inputs.
+	// `aligned` is the newest checkpoint whose barrier has arrived on all inputs.
 	aligned uint64
-	// completed and aborted are the newest outcomes that the client was sent.
+	// `completed` and `aborted` are the newest checkpoints whose completion or abort was sent to the client.
 	completed, aborted uint64
-	// The field drains is the checkpoint before whose cut a source advances to the end of time, or 0.
+	// `drains` is the checkpoint that drains the job, or 0. A source advances to the end of time before the cut of that checkpoint.
 	drains uint64
 }
 
-// send notes that a barrier goes to the client. The parameter first is when the first barrier of another subtask came, or zero. The
-// trigger's time is on the leader's clock, so the delay is only as exact as the two clocks agree.
+// send records that a barrier is being sent to the client. `first` is when the first barrier from another subtask arrived, or zero.
+// The trigger time comes from the leader's clock, so any skew between the two clocks distorts the measured delay.
 func (b *barrier) send(checkpoint uint64, triggeredMs int64, first, now time.Time) {
 	*b = barrier{checkpoint: checkpoint, state: barrierSent, sentAt: now}
 	if first.IsZero() {
@@ -65,15 +64,15 @@ func (b *barrier) send(checkpoint uint64, triggeredMs int64, first, now time.Tim
 	b.startDelay = max(first.Sub(time.UnixMilli(triggeredMs)), 0)
 }
 
-// pass notes the cut. It ignores a repeated one, and the cut of another checkpoint.
+// `pass` records the client's cut. It ignores a repeated cut, and the cut of any other checkpoint.
 func (b *barrier) pass(checkpoint uint64, now time.Time, at, passedOn *watermark.Mark, end *cutAtEnd) {
 	if checkpoint == b.checkpoint && b.state == barrierSent {
 		b.state, b.passedAt, b.time, b.passedOn, b.end = barrierPassed, now, at, passedOn, end
 	}
 }
 
-// times returns the durations of a checkpoint whose CheckpointReady has arrived. It returns nil if another stream sent the barrier,
-// before the attempt was resumed here.
+// `times` returns the durations of a checkpoint whose CheckpointReady has arrived. It returns nil if another stream sent the
+// barrier, before the attempt was resumed here.
 func (b *barrier) times(checkpoint uint64, now time.Time) *holdfastv1.SubtaskCheckpointTimes {
 	if checkpoint != b.checkpoint || b.state == noBarrier {
 		return nil
@@ -94,7 +93,8 @@ func (b *barrier) times(checkpoint uint64, now time.Time) *holdfastv1.SubtaskChe
 	return out
 }
 
-// follow sends the outcomes and the barrier that the client has not seen. An older outcome goes before a newer barrier.
+// `follow` sends the checkpoint outcomes and the barrier that the client has not seen. An older outcome is sent before a newer
+// barrier.
 func (bs *barriers) follow(v coordinator.SubtaskView) {
 	x, h := bs.x, &bs.x.hold
 	if v.Token != h.token {
@@ -121,7 +121,8 @@ func (bs *barriers) follow(v coordinator.SubtaskView) {
 	}
 }
 
-// offer sends the barrier of a pending checkpoint: at once to a source, and to another chain when its inputs are aligned (rule X7 of docs/exchange.md).
+// offer sends the barrier of a pending checkpoint. A source gets the barrier at once, and any other chain gets it when its inputs
+// are aligned (rule X7 of docs/exchange.md).
 func (bs *barriers) offer(p *coordinator.PendingView) {
 	x, h, first := bs.x, &bs.x.hold, time.Time{}
 	if e := h.edges; e != nil && e.inputs {
@@ -142,7 +143,7 @@ func (bs *barriers) offer(p *coordinator.PendingView) {
 	crashpoint.Hit(crashpoint.BarrierSent)
 }
 
-// passed handles the client's cut: it records the event time, forwards the barrier to other subtasks, and cuts the output of the
+// `passed` handles the client's cut: it records the event time, forwards the barrier to other subtasks, and cuts the output of the
 // sinks.
 func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 	x, h, n := bs.x, &bs.x.hold, f.GetCheckpointId()
@@ -180,11 +181,11 @@ func (bs *barriers) restartIfDrained() {
 		"the job was being drained, and its savepoint failed after event time had come to its end; the job continues from the previous checkpoint"))
 }
 
-// cutPatience is how long the process of a job without checkpoints may take to make the cut of a savepoint. Clients of the first
-// release never make it if their source has not opened, and nothing else would end the wait.
+// cutPatience is how long a process may take to make the cut for a savepoint, in a job without checkpoints. Clients of the first
+// release never make the cut if their source has not opened, and nothing else would end the wait.
 const cutPatience = 30 * time.Second
 
-// checkCut aborts a savepoint of a job without checkpoints if the process does not make its cut.
+// checkCut aborts a savepoint if the process does not make the cut in time. It applies only to jobs without checkpoints.
 func (bs *barriers) checkCut() {
 	x, b := bs.x, &bs.newest
 	if b.state != barrierSent || x.hold.checkpoints || x.node.Now().Sub(b.sentAt) < cutPatience {

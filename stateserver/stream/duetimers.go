@@ -31,7 +31,7 @@ func readDue(c *getCall, sec *holdfastv1.KeySection, room int, nowMs int64) (*ho
 	return out, nil
 }
 
-// withTimers records which states hold timers.
+// withTimers returns a copy of s that records which states hold timers.
 func (s shape) withTimers(a *holdfastv1.Assign, space coordinator.Space) shape {
 	s.timers = map[uint32]string{}
 	for _, st := range space.States {
@@ -44,7 +44,7 @@ func (s shape) withTimers(a *holdfastv1.Assign, space coordinator.Space) shape {
 	return s
 }
 
-// maxDue bounds the timers of one answer.
+// maxDue limits the number of timers in one answer.
 const maxDue = 1 << 16
 
 // checkDue refuses a malformed request for due timers.

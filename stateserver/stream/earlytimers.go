@@ -7,13 +7,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// earlyTimers notices when the clock may have fired timers of the program before records that were in order had arrived. Windows
-// and joins revise their results then, but a timer that has fired stays fired.
+// earlyTimers detects when the clock may have fired the program's timers before in-order records arrived. Windows and joins revise
+// their results in that case, but a fired timer cannot be taken back.
 type earlyTimers struct {
 	source string
-	// newest has the highest timestamp of each split. It is nil if there is nothing to notice.
+	// `newest` holds the highest timestamp of each split. It is nil if there is nothing to detect.
 	newest map[uint32]int64
-	// repeats is set if the attempt began on another stream. The client then starts by repeating the times that it reported there.
+	// `repeats` is set if the attempt began on another stream. The client then starts by repeating the times that it reported on
+	// that stream.
 	repeats bool
 }
 
@@ -32,7 +33,7 @@ func newEarlyTimers(f facts, resumed bool) earlyTimers {
 	return e
 }
 
-// noticeEarlyTimers checks the highest timestamp of a split for timers that fired too early.
+// noticeEarlyTimers checks the highest timestamp of a split to detect timers that fired too early.
 func (t *heldTime) noticeEarlyTimers(split uint32, newest int64) {
 	before, known := t.early.newest[split]
 	if t.early.newest == nil || newest == watermark.None || known && newest <= before {

@@ -14,13 +14,13 @@ import (
 // heldEdges holds the edges of the attempt that a stream holds. session.mu guards it.
 type heldEdges struct {
 	port *exchange.Port
-	// inputs is set if the chain receives records from other subtasks, and outputs if it sends records to them.
+	// `inputs` is set if the chain receives records from other subtasks, and `outputs` is set if it sends records to them.
 	inputs, outputs bool
-	// finishing is set once the log has been asked to end the subtask.
+	// `finishing` is set once the log has been asked to end the subtask.
 	finishing bool
 }
 
-// openEdges opens the port of an attempt whose chain has edges. The caller holds mu.
+// openEdges opens the exchange port for an attempt whose chain has edges. The caller holds mu.
 func (x *session) openEdges(f facts) {
 	if len(f.inputs)+len(f.outputs) == 0 {
 		return
@@ -40,7 +40,7 @@ type edgeClient struct {
 	token uint64
 }
 
-// The method held calls the given function if the stream still holds the attempt.
+// `held` calls `do` if the stream still holds the attempt.
 func (c edgeClient) held(do func()) {
 	c.x.mu.Lock()
 	defer c.x.mu.Unlock()
@@ -71,7 +71,7 @@ func (c edgeClient) Answered(through uint64) {
 func (c edgeClient) CutDue(checkpoint uint64) {
 	c.held(func() {
 		c.x.hold.barriers.aligned = checkpoint
-		c.x.poke() // if this node sees it pending, the barrier may go
+		c.x.poke() // if this node sees the checkpoint as pending, the barrier can be sent
 	})
 }
 
@@ -79,7 +79,7 @@ func (c edgeClient) CutDue(checkpoint uint64) {
 func (c edgeClient) Failed(e *holdfastv1.Error) {
 	c.held(func() {
 		c.x.log.Error("the exchange of records between subtasks failed", "token", c.token, "err", e.Message)
-		// The log entry takes the attempt from the stream, and the method follow tells the client.
+		// The log entry removes the attempt from the stream, and `follow` tells the client.
 		c.x.failAttempt(c.x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 	})
 }
@@ -117,7 +117,7 @@ func (x *session) onInputProcessed(f *holdfastv1.InputProcessed) {
 	}
 }
 
-// emit gives output to the subtasks that an edge leads to. The caller holds mu.
+// emit sends output to the downstream subtasks of an edge. The caller holds mu.
 func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 	e := x.hold.edges
 	if e == nil || !e.outputs {
@@ -133,8 +133,8 @@ func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 	return true
 }
 
-// close closes the port when the attempt ends. If the log was asked to finish the subtask, other subtasks wait to learn that it has
-// finished. The outcome appears in this node's state, possibly after the stream is gone.
+// `close` closes the exchange port when the attempt ends. If the log was asked to finish the subtask, other subtasks wait to learn
+// that the subtask has finished. The outcome appears in this node's state, possibly after the stream is gone.
 func (e *heldEdges) close(x *session, subtask, token uint64) {
 	if !e.finishing {
 		e.port.Close()
@@ -148,7 +148,7 @@ func (e *heldEdges) close(x *session, subtask, token uint64) {
 	})
 }
 
-// awaitEnd waits until the log has decided the outcome of a finishing attempt, and reports whether it finished.
+// awaitEnd waits until the log has decided the outcome of a finishing attempt, and reports whether the attempt finished.
 func (o *Service) awaitEnd(jobID string, subtask, token uint64) bool {
 	changes, stop := o.node.Watch(jobID)
 	defer stop()

@@ -15,40 +15,40 @@ import (
 // heldTime tracks the event time of the attempt that a stream holds. session.mu guards it.
 type heldTime struct {
 	x *session
-	// source generates the watermarks of a chain that begins with a source. It is nil if watermarks arrive with the records.
+	// `source` generates the watermarks of a chain that begins with a source. It is nil if watermarks arrive with the records.
 	source   *watermark.Source
 	strategy *holdfastv1.WatermarkStrategy
-	// member is nil where the source is in no alignment group.
+	// `member` is nil unless the source is in an alignment group.
 	member *watermark.Member
-	// The field ordered holds the orders that were sent together with the newest watermark.
+	// `ordered` holds the orders that were sent together with the newest watermark.
 	ordered sourceOrders
-	// The field passed is the newest watermark that the client has passed on. The flag followed is set if acks must include that
-	// watermark. The flag busy is set if any watermark since the last cut was not idle.
+	// `passed` is the newest watermark that the client has passed on. `followed` is set if acks must include that watermark. `busy`
+	// is set if any watermark since the last cut was not idle.
 	passed         watermark.Mark
 	followed, busy bool
-	// passedBefore is what had been passed on at the restored snapshot.
+	// passedBefore is the watermark that had been passed on when the restored snapshot was taken.
 	passedBefore watermark.Mark
-	// The field told is the newest watermark sent to the client. underWay holds those that the client has not passed on yet; a
+	// `told` is the newest watermark sent to the client. underWay holds the watermarks that the client has not passed on yet; a
 	// source has at most one.
 	told     watermark.Mark
 	underWay []watermark.Mark
-	// last is set once the source has processed its last record.
+	// `last` is set once the source has processed its last record.
 	last bool
 	// hasDataTime is set unless data time is simply the watermark.
 	hasDataTime bool
-	// resumed is set if the attempt began on another stream, so the client reports its progress again here.
+	// `resumed` is set if the attempt began on another stream, so the client reports its progress again here.
 	resumed bool
-	// cutAt is a source's watermark at the newest cut, excluding the end of time. cut is the checkpoint of the newest
+	// cutAt is a source's watermark at the newest cut, excluding the end of time. `cut` is the checkpoint of the newest
 	// BarrierPassed.
 	cutAt watermark.Mark
 	cut   timeCut
-	// The timer look fires for changes that the clock alone causes.
+	// `look` is the timer for changes that are caused only by the passing of time.
 	look *time.Timer
-	// The field room keeps the data that windows hold for revisions within the limits of the state.
+	// `room` keeps the data that windows retain for revisions within the state's size limits.
 	room revisionRoom
-	// end holds the chain's behaviour at the end of the input, and what it knows about earlier runs that ended.
+	// `end` holds the chain's behaviour at the end of the input, and information about earlier runs that ended.
 	end inputEnd
-	// early notices timers that the clock has fired too early.
+	// `early` detects timers that the clock has fired too early.
 	early earlyTimers
 }
 
@@ -58,7 +58,7 @@ type timeCut struct {
 	newest     map[splitID]int64
 }
 
-// beginTime sets up event time for an attempt, if its job uses it. The caller holds mu.
+// beginTime sets up event time for an attempt, if the job uses event time. The caller holds mu.
 func (x *session) beginTime(f facts) {
 	if !f.assign.EventTime {
 		return
@@ -85,8 +85,8 @@ func (x *session) beginTime(f facts) {
 	}
 }
 
-// started sends the initial watermark to the client of a new attempt. A source that starts from a snapshot waits for it, even if
-// the time is unknown.
+// `started` sends the initial watermark to the client of a new attempt. A source that starts from a snapshot waits for that
+// watermark, even if the time is unknown.
 func (t *heldTime) started(restored bool) {
 	switch {
 	case t == nil || t.source == nil:
@@ -99,7 +99,7 @@ func (t *heldTime) started(restored bool) {
 	}
 }
 
-// settleAfter is how long all splits must have been idle before time moves to the newest of them (rule T6).
+// settleAfter is how long all splits must have been idle before event time advances to the newest split's time (rule T6).
 const settleAfter = time.Minute
 
 func strategyOf(f facts) watermark.Strategy {
@@ -181,7 +181,7 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 	t.tell()
 }
 
-// tell sends the current watermark to the client of a source, once the client has passed on the previous one.
+// `tell` sends the current watermark to the client of a source, once the client has passed on the previous one.
 func (t *heldTime) tell() {
 	if t.x.hold.opening || len(t.underWay) > 0 || t.told.Time == watermark.End || t.x.hold.discovery.holdsTime && !t.last {
 		return
@@ -216,8 +216,8 @@ func (t *heldTime) tell() {
 	}
 }
 
-// wake is called before output goes to an edge, and tells the receivers that a source is no longer idle (rule T8). SourceTimes follows the
-// output, so a slow receiver would otherwise ignore this source until it had worked through those records.
+// `wake` tells the receivers that a source is no longer idle (rule T8). It is called before output goes to an edge. SourceTimes
+// arrives after the output, so a slow receiver would otherwise ignore this source until it had worked through those records.
 func (t *heldTime) wake(output *holdfastv1.OutputBatch) {
 	if t == nil || t.source == nil || t.strategy.GetFollowsSink() != "" {
 		return
@@ -238,7 +238,7 @@ func (t *heldTime) wake(output *holdfastv1.OutputBatch) {
 	t.tell()
 }
 
-// forward sends the receivers a watermark that the client has passed on.
+// `forward` sends the receivers a watermark that the client has passed on.
 func (t *heldTime) forward(m watermark.Mark) {
 	t.passed, t.busy = m, t.busy || !m.Idle
 	if e := t.x.hold.edges; e != nil {
@@ -292,7 +292,7 @@ func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 		t.forward(m)
 		return
 	}
-	if !t.told.Idle { // records have come since it was sent
+	if !t.told.Idle { // records have arrived since the watermark was sent
 		m = m.Active()
 	}
 	t.forward(m)
@@ -308,7 +308,7 @@ func (t *heldTime) resume(m watermark.Mark) {
 }
 
 // atCut records the subtask's event time at a cut. That is the newest watermark before which all records are processed, whether or
-// not its timers have fired.
+// not that watermark's timers have fired.
 func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	if t == nil {
 		return nil
@@ -331,7 +331,8 @@ func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	return new(t.cutAt)
 }
 
-// outputTime returns the data time up to which the subtask has emitted its results, or nil if it has no input that could hold time back.
+// outputTime returns the data time up to which the subtask has emitted its results, or nil if the subtask has no input that could
+// hold time back.
 func (t *heldTime) outputTime() *int64 {
 	switch {
 	case t == nil, t.passed.Vacant, !t.hasDataTime && t.passed.Idle && t.passed.Time == watermark.None:
@@ -342,8 +343,8 @@ func (t *heldTime) outputTime() *int64 {
 	return new(t.passed.DataTime())
 }
 
-// putTimes adds to each position the time of its split at the cut. Times that this stream has not seen stay unset; the splits
-// report them again.
+// putTimes sets the time in each position to the split's event time at the cut. Times that this stream has not seen stay unset; the
+// splits report them again.
 func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {
 	for _, p := range positions {
 		p.MaxTimestampMs = nil
@@ -387,7 +388,7 @@ func (t *heldTime) describe(f *holdfastv1.SubtaskFlow) {
 	}
 }
 
-// next describes the watermark that the client must pass on next, for messages.
+// `next` describes the watermark that the client must pass on next, for use in error messages.
 func (t *heldTime) next() string {
 	if len(t.underWay) == 0 {
 		return "none is to be passed on"

@@ -47,7 +47,7 @@ func (h *Sessions) FindOffsets(ctx context.Context, r *internalv1.FindOffsetsReq
 	}
 }
 
-// withSource returns a stream of a job whose process has a source, nil if there is none here.
+// withSource returns a stream of the given job whose process has the source `uid`. It returns nil if this node has no such stream.
 func (h *Sessions) withSource(job, uid string) *session {
 	h.mu.Lock()
 	defer h.mu.Unlock()

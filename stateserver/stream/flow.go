@@ -15,13 +15,13 @@ import (
 // seconds.
 const flowEvery = time.Second
 
-// flow measures the throughput of the attempt that a stream holds. session.mu guards it.
+// `flow` measures the throughput of the attempt that a stream holds. session.mu guards it.
 type flow struct {
-	// last holds the totals at the end of the previous measurement.
+	// `last` holds the totals at the end of the previous measurement.
 	last flowTotals
-	// fresh holds the rates that have not been reported to the leader yet.
+	// `fresh` holds the rates that have not been reported to the leader yet.
 	fresh *holdfastv1.SubtaskFlow
-	// hottest is the share in percent that the most frequent key had lately.
+	// `hottest` is the percentage of recent records that had the most frequent key.
 	hottest uint32
 }
 
@@ -54,7 +54,7 @@ func (x *session) measure(p *holdfastv1.SourceProgress) {
 	h.last = t
 }
 
-// rates returns the rates between t and a later moment. A counter that decreased counts as 0.
+// `rates` returns the rates between t and the later totals `to`. A counter that decreased counts as 0.
 func (t flowTotals) rates(to flowTotals) *holdfastv1.SubtaskFlow {
 	seconds := to.at.Sub(t.at).Seconds()
 	rate := func(from, to uint64) *float64 { return new(float64(max(from, to)-from) / seconds) }
@@ -78,7 +78,7 @@ func (t flowTotals) rates(to flowTotals) *holdfastv1.SubtaskFlow {
 	return f
 }
 
-// The method with removes the rates that do not apply to the chain, and adds how full its queue is.
+// `with` adjusts f for the chain: it removes the rates that do not apply, and adds how full the chain's queue is.
 func (e *heldEdges) with(f *holdfastv1.SubtaskFlow) *holdfastv1.SubtaskFlow {
 	if e == nil || !e.outputs {
 		f.RecordsOutPerSecond, f.BytesOutPerSecond = nil, nil
@@ -112,13 +112,13 @@ type SubtaskFlow struct {
 	Inputs, Outputs bool
 	Edges           exchange.Counters
 	QueueFill       float64
-	// HottestKey is the share of records that the most frequent key had lately, from 0 to 1.
+	// HottestKey is the fraction of recent records that had the most frequent key, from 0 to 1.
 	HottestKey float64
 	// WatermarkMs is the watermark, or nil if there is none yet or the job does not use event time. LateRecords counts the late
 	// records.
 	WatermarkMs *int64
 	LateRecords uint64
-	// Functions and Metrics are those of user code, and must not be changed.
+	// Functions and Metrics describe the user code. They must not be modified.
 	Functions        []*holdfastv1.FunctionTime
 	Metrics          []*holdfastv1.Metric
 	MetricsTruncated bool
@@ -126,7 +126,7 @@ type SubtaskFlow struct {
 	token uint64
 }
 
-// Flows lists, once each, the subtasks on this host whose clients have reported progress.
+// Flows lists the subtasks on this host whose clients have reported progress. Each subtask appears once.
 func (h *Sessions) Flows() []SubtaskFlow {
 	h.mu.Lock()
 	all := slices.Collect(maps.Values(h.byID))

@@ -11,34 +11,34 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 )
 
-// facts is a consistent view of everything in this node's state that concerns a stream.
+// `facts` is a consistent view of everything in this node's state that concerns a stream.
 type facts struct {
 	jobStatus holdfastv1.JobStatus
 	jobReason *holdfastv1.Error
 	known     bool
-	// superseded is set if another version of the program has replaced this one, which now stands by.
+	// `superseded` is set if another version of the program has replaced this one, which now stands by.
 	superseded *holdfastv1.Error
 
 	holds   bool
 	subtask coordinator.SubtaskView
 	assignment
-	// restored is the operator state that an attempt starts with.
+	// `restored` is the operator state that an attempt starts with.
 	restored []*holdfastv1.RestoredOperatorState
 
-	// watermarks is the watermark strategy of the subtask's source, or nil.
+	// `watermarks` is the watermark strategy of the subtask's source, or nil.
 	watermarks *holdfastv1.WatermarkStrategy
-	// time is the event time in the attempt's restore point.
+	// `time` is the event time in the attempt's restore point.
 	time coordinator.RestoredTime
-	// followed is set if any source of the job follows a sink. The field written is the time of the sink that this subtask's source
+	// `followed` is set if any source of the job follows a sink. `written` is the time of the sink that this subtask's source
 	// follows.
 	followed bool
 	written  []coordinator.SinkTime
 	// inFlight holds the in-flight records of the checkpoint that an attempt starts from.
 	inFlight []*holdfastv1.InFlight
 
-	// home is the address of the node that a standby of the job should move to.
+	// `home` is the address of the node that a standby of the job should move to.
 	home string
-	// neededHere is how many standbys a starting region needs on this node. neededAt lists the nodes where it needs further
+	// neededHere is how many standbys a starting region needs on this node. neededAt lists the nodes where the region needs further
 	// standbys.
 	neededHere int
 	neededAt   []string
@@ -47,21 +47,21 @@ type facts struct {
 	resolve  bool
 	// withoutGroups is coordinator.View.WithoutGroups.
 	withoutGroups bool
-	// knownSplits are the splits of these sources whose positions are known.
+	// knownSplits holds, for each source, the splits whose positions are known.
 	knownSplits map[string][]*holdfastv1.Split
-	// splits describes the subtask's splits that were added after its assignment.
+	// `splits` describes the subtask's splits that were added after its assignment.
 	splits coordinator.SplitsOf
 }
 
-// assignment holds the facts that are read only once for each token.
+// `assignment` holds the facts that are read only once for each token.
 type assignment struct {
 	assign *holdfastv1.Assign
 	space  coordinator.Space
-	// operatorStates are declared by the chain.
+	// operatorStates lists the operator states that the chain declares.
 	operatorStates []coordinator.DeclaredOperatorState
-	// inputs and outputs are the edges on which the subtask receives and sends records.
+	// `inputs` and `outputs` are the edges on which the subtask receives and sends records.
 	inputs, outputs []coordinator.EdgeView
-	// unfinished are the states that the end of the input may leave with entries.
+	// `unfinished` lists the states that may still hold entries after the end of the input.
 	unfinished []unfinished
 }
 
@@ -73,8 +73,8 @@ func assignmentOf(view *coordinator.View, subtask uint64) assignment {
 	return a
 }
 
-// follow turns facts into messages until the stream ends. It looks at the state
-// as a whole each time, so no event can be missed.
+// `follow` sends the client messages about changes in this node's state, until the stream ends. It examines the whole state each
+// time, so no event can be missed.
 func (x *session) follow() {
 	changes, stop := x.node.Watch(x.jobID)
 	defer stop()
@@ -104,7 +104,7 @@ func (x *session) follow() {
 }
 
 // beatsOfSilence is the number of silent beats that make up the session timeout. Beats are counted instead of reading a clock, so
-// that a host that was stopped and resumes (SIGSTOP, a suspended machine) does not take its own sleep for the silence of its
+// that a host that was stopped and resumes (SIGSTOP, a suspended machine) does not mistake its own pause for the silence of its
 // clients.
 const beatsOfSilence = 8
 
@@ -152,7 +152,7 @@ func (x *session) read() (f facts) {
 	return f
 }
 
-// look compares the facts with what the client already knows, and sends the differences.
+// `look` compares the facts with what the client already knows, and sends the differences.
 func (x *session) look() {
 	f := x.read()
 	x.mu.Lock()
@@ -164,7 +164,7 @@ func (x *session) look() {
 	x.follows(f)
 	x.moves.leaveIfDraining(f)
 	if !f.holds && x.hold.subtask == 0 && x.resuming != 0 {
-		// The attempt was resumed and taken away again before anyone looked.
+		// The attempt was resumed and then revoked before `look` ran.
 		x.push(fencedMessage(0, 0))
 		x.resuming = 0
 	}
@@ -206,7 +206,7 @@ func (x *session) jobEnded(f facts) {
 	x.end(errJobEnded)
 }
 
-// follows makes the stream hold the attempt that the replicated state assigns to it.
+// `follows` makes the stream hold the attempt that the replicated state assigns to it.
 func (x *session) follows(f facts) {
 	switch {
 	case !f.holds && x.hold.subtask != 0:
@@ -217,7 +217,7 @@ func (x *session) follows(f facts) {
 }
 
 // revoke tells the client that it has lost the subtask. A refused flush or a Finished also removes the subtask, through its own log
-// entry. The client then gets that answer instead, whichever is noticed first.
+// entry. The client then gets that answer instead, no matter which is noticed first.
 func (x *session) revoke(f facts) {
 	var v coordinator.SubtaskView
 	x.view(func(view *coordinator.View) { v, _ = view.Subtask(x.hold.subtask) })
@@ -243,7 +243,7 @@ func resumeMessage(v coordinator.SubtaskView) *holdfastv1.HostMessage {
 		FencingToken: v.Token, Attempt: v.Attempt, LastSeq: v.LastSeq, LatestCompletedId: v.LatestCompleted}}}
 }
 
-// finished reports whether the attempt that the stream holds has finished.
+// `finished` reports whether the attempt that the stream holds has finished.
 func (x *session) finished(v coordinator.SubtaskView) bool {
 	return v.Attempt == x.hold.attempt && v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
 }
@@ -264,8 +264,8 @@ func (x *session) begin(f facts) {
 		x.loadState(f)
 	case x.resuming != 0 && v.Attempt == x.resuming:
 		x.take(f, v.LastSeq+1)
-		// Send the abort again, because a client that waits for its checkpoint's outcome (rule 6.8) may have lost it with the old
-		// stream.
+		// Send the abort again, because a client that waits for its checkpoint's outcome (rule 6.8) may have lost the abort when
+		// the old stream broke.
 		x.hold.barriers.aborted = 0
 		x.push(resumeMessage(v))
 		x.splitsAfterResume(f)

@@ -14,16 +14,16 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 )
 
-// valuesBytes bounds the values of one Values message. Each value also takes up to valueOverheadBytes.
+// valuesBytes limits the total size of the values in one Values message. Each value also adds up to valueOverheadBytes.
 const valuesBytes, valueOverheadBytes = 1 << 20, 6
 
 // getQueue answers the Gets of a stream in their order, in a goroutine of its own.
 type getQueue struct {
 	x     *session
 	calls chan *getCall
-	// bytes is the size of the calls that wait.
+	// `bytes` is the total size of the waiting calls.
 	bytes atomic.Int64
-	// values hands pages to the sender, one at a time.
+	// `values` hands pages to the sender, one at a time.
 	values chan *holdfastv1.HostMessage
 }
 
@@ -34,17 +34,17 @@ type getCall struct {
 	// atLeast is the log index that this node must have applied first. It covers the token and everything acknowledged on the
 	// stream, so the local state then includes all that the client relies on.
 	atLeast uint64
-	// The field after, if set, is a frame that must also be applied first.
+	// `after`, if set, is a frame that must also be applied first.
 	after *proposedFrame
 	ctx   context.Context
 	came  time.Time
-	// read reads one state. It returns errGone if the attempt has ended.
+	// `read` reads one state. It returns errGone if the attempt has ended.
 	read func(r keysRead, vals *keyedstate.Values) error
-	// due reads timers. It returns errGone if the attempt has ended.
+	// `due` reads the due timers. It returns errGone if the attempt has ended.
 	due func(state uint32, q timers.Query) (*timers.Due, error)
 	// byPartition is set if the subtask is co-partitioned.
 	byPartition bool
-	// failed is called with the reason if the values cannot be read.
+	// `failed` is called with the reason if the values cannot be read.
 	failed func(err error)
 }
 
@@ -60,8 +60,8 @@ func (x *session) onGet(g *holdfastv1.Get) {
 	x.hold.state.get(g)
 }
 
-// serve answers Gets in order. Each waits until this node has applied everything that had been acknowledged on the stream when it
-// arrived.
+// serve answers Gets in order. Each Get waits until this node has applied everything that had been acknowledged on the stream when
+// the Get arrived.
 func (q *getQueue) serve() {
 	for {
 		select {
@@ -76,7 +76,7 @@ func (q *getQueue) serve() {
 	}
 }
 
-// reached waits until this node has applied everything that a Get must see. It returns false if that will never happen on this
+// `reached` waits until this node has applied everything that a Get must see. It returns false if that will never happen on this
 // stream.
 func (q *getQueue) reached(c *getCall) bool {
 	at := c.atLeast
@@ -94,7 +94,7 @@ func (q *getQueue) reached(c *getCall) bool {
 	return q.x.node.WaitApplied(c.ctx, at) == nil
 }
 
-// answer reads on this node and sends the values in pages.
+// `answer` reads the requested values on this node, and sends them in pages.
 func (q *getQueue) answer(c *getCall) {
 	now := q.x.node.Now().UnixMilli()
 	page := &holdfastv1.Values{FencingToken: c.get.FencingToken, RequestId: c.get.RequestId, TimeMs: now}
@@ -121,7 +121,7 @@ func (q *getQueue) answer(c *getCall) {
 			vals := &keyedstate.Values{MaxBytes: max(room, 1), NowMs: now}
 			err := c.read(r, vals)
 			if errors.Is(err, hosting.ErrGone) {
-				return // the method follow tells the client what happened to the subtask
+				return // `follow` tells the client what happened to the subtask
 			}
 			if err != nil {
 				c.failed(err)

@@ -21,14 +21,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// hostState is the state of a backend on this host: frames go to it instead of the log, and are answered when they
-// are applied.
+// hostState is an attempt's state in a backend on this host. Frames go to the backend instead of the log, and are answered once
+// they are applied.
 type hostState struct {
 	*session
 	state *hosting.State
-	// readied is the highest id of a CheckpointReady.
+	// `readied` is the highest checkpoint ID received in a CheckpointReady.
 	readied uint64
-	// The fields waiting and waitingBytes count the Gets that wait for the state, and their size.
+	// `waiting` is the number of Gets that are waiting for the state, and waitingBytes is their total size.
 	waiting, waitingBytes atomic.Int64
 }
 
@@ -73,7 +73,7 @@ func (x *hostState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePa
 	})
 }
 
-// applied answers a frame. If the attempt has ended, the method follow tells the client instead.
+// `applied` answers a frame. If the attempt has ended, `follow` tells the client instead.
 func (x *hostState) applied(h held, seq uint64, e *holdfastv1.Error) {
 	if e != nil && (h.ctx.Err() != nil || e.Reason == holdfastv1.ErrorReason_ERROR_REASON_FENCED) {
 		return
@@ -85,7 +85,7 @@ func (x *hostState) applied(h held, seq uint64, e *holdfastv1.Error) {
 	x.answered(h, seq, a, false)
 }
 
-// get queues a Get after the frames before it.
+// `get` queues a Get to run after the frames that preceded it.
 func (x *hostState) get(g *holdfastv1.Get) {
 	h, size := x.hold, int64(proto.Size(g))
 	if bytes := x.waitingBytes.Load(); x.waiting.Load() >= maxGetsOpen || bytes > 0 && bytes+size > maxGetBytesOpen {
@@ -133,7 +133,7 @@ func (x *hostState) getFailed(h held, g *holdfastv1.Get, err error) {
 		return
 	}
 	x.log.Error("a state backend failed", "token", h.token, "err", err)
-	// The log entry takes the attempt from the stream, and the method follow tells the client.
+	// The log entry removes the attempt from the stream, and `follow` tells the client.
 	x.failAttempt(h, holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, x.state.Failed(err))
 }
 

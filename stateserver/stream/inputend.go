@@ -11,11 +11,11 @@ import (
 
 // inputEnd says what the windows and joins of a chain do at the end of the input (rule U8).
 type inputEnd struct {
-	// The flag closes is set if the windows and joins discard all their content, because a consumer could not withdraw a result.
+	// `closes` is set if the windows and joins discard all their content, because a consumer could not withdraw a result.
 	closes bool
-	// keeps is set if the job keeps some windows or joins for a next run.
+	// `keeps` is set if the job keeps some windows or joins for a later run.
 	keeps bool
-	// closed lists the windows that an earlier run has closed, until a record reopens one.
+	// `closed` lists the windows that an earlier run has closed, until a record reopens one.
 	closed []*holdfastv1.ClosedWindows
 }
 
@@ -29,7 +29,7 @@ func newInputEnd(f facts) inputEnd {
 	return e
 }
 
-// noticeReopened reports the first record that belongs to a time whose windows an earlier run has emitted and given up.
+// noticeReopened reports the first record that falls into windows that an earlier run has already emitted and discarded.
 func (t *heldTime) noticeReopened(input *holdfastv1.OutputBatch) {
 	if t == nil || len(t.end.closed) == 0 || len(input.GetTimestampsMs()) == 0 {
 		return
@@ -47,8 +47,8 @@ func (t *heldTime) noticeReopened(input *holdfastv1.OutputBatch) {
 	})
 }
 
-// putLastTimes gives the last positions of a source their times, if a next run continues the job's time. That run needs them to end at the
-// right data time, also for splits that have nothing new.
+// putLastTimes adds event times to the last positions of a source, if a later run will continue the job's time. That run needs the
+// times to end at the right data time, even for splits without new records.
 func (t *heldTime) putLastTimes(positions []*holdfastv1.Position) {
 	if t != nil && t.end.keeps {
 		t.putTimes(t.cut.checkpoint, positions)
@@ -57,13 +57,14 @@ func (t *heldTime) putLastTimes(positions []*holdfastv1.Position) {
 
 // cutAtEnd holds the times of a cut after the end of the input.
 type cutAtEnd struct {
-	// The field through is the latest time for which windows and joins have fired.
+	// `through` is the latest time for which windows and joins have fired.
 	through int64
-	// data is the data time from which a next run continues, or watermark.End if nothing was kept.
+	// `data` is the data time from which a later run continues, or watermark.End if nothing was kept.
 	data int64
 }
 
-// endAtCut returns nil unless the end of time had reached a window or a join of the chain at a cut.
+// endAtCut returns the times of a cut after the end of the input. It returns nil unless the end of time had reached a window or a
+// join of the chain by that cut.
 func (t *heldTime) endAtCut(f *holdfastv1.BarrierPassed) *cutAtEnd {
 	if t == nil || f.EndedThroughMs == nil || t.told.Time != watermark.End {
 		return nil
@@ -71,8 +72,8 @@ func (t *heldTime) endAtCut(f *holdfastv1.BarrierPassed) *cutAtEnd {
 	return &cutAtEnd{through: min(*f.EndedThroughMs, watermark.End-1), data: t.told.DataTime()}
 }
 
-// putInto adds the end to the times of a checkpoint. Kept windows have fired and have no event timers left, so the next run must
-// treat them as closed. The watermark is therefore stored as if the clock had moved it past them.
+// putInto adds the end-of-input times to the times of a checkpoint. Kept windows have fired and have no event timers left, so the
+// next run must treat them as closed. The watermark is therefore stored as if the clock had moved the watermark past those windows.
 func (e *cutAtEnd) putInto(times *holdfastv1.SubtaskCheckpointTimes) {
 	if e == nil {
 		return

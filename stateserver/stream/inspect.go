@@ -13,26 +13,26 @@ import (
 )
 
 const (
-	// maxPerHeartbeat bounds the log lines that one heartbeat may bring, and its samples.
+	// maxPerHeartbeat limits the number of log lines, and the number of samples, in one heartbeat.
 	maxPerHeartbeat = 200
-	// maxPeeks bounds the callers who wait for samples of one stream.
+	// maxPeeks limits how many callers may wait for samples from one stream.
 	maxPeeks = 16
 )
 
-// probed is what the client last reported about the user code of its attempt. The slices are replaced, and never changed.
+// `probed` holds what the client last reported about the user code of its attempt. The slices are replaced, and never changed.
 type probed struct {
 	functions []*holdfastv1.FunctionTime
 	metrics   []*holdfastv1.Metric
 	truncated bool
 }
 
-// peek is a caller who waits for the records that an operator emits.
+// A `peek` represents a caller who waits for the records that an operator emits.
 type peek struct {
 	operator string
 	samples  chan *holdfastv1.RecordSample
 }
 
-// chain returns the uids of the operators that the stream runs. The caller holds mu.
+// `chain` returns the uids of the operators that the stream runs. The caller holds mu.
 func (x *session) chain() (uids []string) {
 	x.view(func(view *coordinator.View) { uids = view.ChainOf(x.hold.subtask) })
 	return uids
@@ -48,7 +48,7 @@ func (x *session) onProbed(p *holdfastv1.SourceProgress) {
 	x.hold.probed = probed{inspect.BoundFunctions(p.Functions, chain), metrics, truncated || p.MetricsTruncated}
 }
 
-// metricsNotice returns the notice that metrics are missing, if they are. The caller holds mu.
+// metricsNotice returns a notice if any metrics are missing. The caller holds mu.
 func (x *session) metricsNotice() []*holdfastv1.OperatorTotals {
 	if !x.hold.probed.truncated {
 		return nil
@@ -115,7 +115,7 @@ func (h *Sessions) Inspect(ctx context.Context, r *internalv1.InspectRequest) *i
 	return out
 }
 
-// peek asks the subtasks of an operator for samples, and waits until it has enough or the time has run out.
+// `peek` asks the subtasks of an operator for samples, and waits until it has enough or the time has run out.
 func (h *Sessions) peek(ctx context.Context, job string, ask *holdfastv1.Peek, out *internalv1.InspectResponse) {
 	p := &peek{operator: ask.Operator, samples: make(chan *holdfastv1.RecordSample, ask.Limit)}
 	for _, x := range h.ofJob(job) {
@@ -153,15 +153,15 @@ func (h *Sessions) ofJob(job string) (streams []*session) {
 	return streams
 }
 
-// runs reports whether the stream runs the operator or function of a name.
+// `runs` reports whether the stream runs the named operator or function.
 func (x *session) runs(name string) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return slices.Contains(x.chain(), name) || slices.ContainsFunc(x.hold.probed.functions, func(f *holdfastv1.FunctionTime) bool { return f.Function == name })
 }
 
-// startPeek asks the client for samples. Beyond maxPeeks a caller only shares the samples of the others, so that looking cannot fill
-// the stream's queue.
+// startPeek asks the client for samples. Beyond maxPeeks a caller only shares the samples of the others, so that peeking cannot
+// fill the stream's queue.
 func (x *session) startPeek(p *peek, ask *holdfastv1.Peek) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// keysRead is a read of some keys of one state. If partLengths is not empty, it reads one entry of each map or, if the flag
-// pages is set, one page.
+// keysRead is a read of some keys of one state. If partLengths is not empty, it reads one entry of each map or, if `pages` is set,
+// one page.
 type keysRead struct {
 	state   uint32
 	group   int64
@@ -46,8 +46,8 @@ func (r *keysRead) skip(n int) {
 // pageBytes is the approximate size of a page of a list or map. Pages are large because an unordered table is scanned for each one.
 const pageBytes = 2 << 20
 
-// The method from reads as many values as fit into vals. A client that does not support divided lists and maps gets them whole. For
-// all other clients, the method get reads the keys.
+// `from` reads as many values as fit into vals. A client that does not support divided lists and maps gets them whole. For all
+// other clients, `get` reads the keys.
 func (r keysRead) from(st *byentry.State, vals *keyedstate.Values, divided bool) error {
 	if len(r.partLengths) > 0 {
 		return r.partsFrom(st, vals)
@@ -80,7 +80,7 @@ func (r keysRead) partsFrom(st *byentry.State, vals *keyedstate.Values) error {
 	return nil
 }
 
-// whole replaces the placeholders of divided lists and maps by their whole values.
+// `whole` replaces the placeholders of divided lists and maps by their whole values.
 func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 	found, lengths, values := vals.Found, vals.ValueLengths, vals.Values
 	out := keyedstate.Values{MaxBytes: vals.MaxBytes, NowMs: vals.NowMs}
@@ -111,7 +111,7 @@ func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 // wholeBytes is the largest list or map that can be sent whole, to a client that cannot read it by entry.
 const wholeBytes = 3 << 20
 
-// divides reports whether large lists and maps may be kept by entry for this client.
+// `divides` reports whether large lists and maps may be kept by entry for this client.
 func (x *session) divides() bool {
 	return x.hello.AcceptsDivided && feature.StateByEntry.EnabledAt(x.node.ClusterVersion())
 }

@@ -19,13 +19,13 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// maxGetSections bounds the sections of a Get.
+// maxGetSections limits the number of sections in a Get.
 const maxGetSections = 1 << 12
 
 // maxGetsOpen and maxGetBytesOpen limit the unanswered Gets of a stream. A single Get is always accepted.
 const maxGetsOpen, maxGetBytesOpen = 64, 16 << 20
 
-// maxShownIDs bounds how many ids a message repeats of a client's input.
+// maxShownIDs limits how many IDs from a client's input an error message quotes.
 const maxShownIDs = 16
 
 // Limits returns the limits of the memory backend, which Welcome announces.
@@ -37,24 +37,24 @@ func Limits() *holdfastv1.Limits {
 	}
 }
 
-// shape is what a host must know of a subtask to check its frames.
+// `shape` holds what a host must know about a subtask to validate the subtask's frames.
 type shape struct {
 	states      map[uint32]bool
 	kinds       map[uint32]keyedstate.StateConfig
 	timers      map[uint32]string // the names of states that have timers
 	byPartition bool
 	start, end  uint32
-	// splits holds the subtask's splits. The value is true if every list of positions must include the split.
+	// `splits` holds the subtask's splits. The value is true if every list of positions must include the split.
 	splits map[splitID]bool
-	// The field order numbers the splits as SourceTimes does.
+	// `order` numbers the splits as SourceTimes does.
 	order map[splitID]int
-	// inputs is set if the subtask's records come from other subtasks.
+	// `inputs` is set if the subtask's records come from other subtasks.
 	inputs bool
 	// operatorStates lists the operator states of the chain.
 	operatorStates []coordinator.DeclaredOperatorState
-	// keyed are the operators with keyed state.
+	// `keyed` is the set of operators that have keyed state.
 	keyed map[string]bool
-	// owners are the operators of the keyed states, by their numbers.
+	// `owners` maps the number of each keyed state to its operator.
 	owners map[uint32]string
 }
 
@@ -132,7 +132,7 @@ func (s shape) checkOperands(where string, sec *holdfastv1.FlushSection) *holdfa
 	return nil
 }
 
-// The method with adds the kinds of the states.
+// `with` returns a copy of s that records the kind of each state in cfg.
 func (s shape) with(cfg keyedstate.SpaceConfig) shape {
 	s.kinds = map[uint32]keyedstate.StateConfig{}
 	for _, c := range cfg.States {
@@ -163,7 +163,7 @@ func (s shape) checkKeyTypes(types []*holdfastv1.KeyType) *holdfastv1.Error {
 }
 
 // checkPositions refuses positions that do not name every split of the subtask exactly once. After a restart, a missing split would
-// be read from its start again, and records that the checkpoint's state already includes would count twice.
+// be read from its start again, and records that the checkpoint's state already includes would be counted twice.
 func (s shape) checkPositions(frame string, positions []*holdfastv1.Position) *holdfastv1.Error {
 	if s.inputs && len(positions) > 0 {
 		return failure.Violation("14.5", fmt.Sprintf("%s: there are %d positions, but the chain has no splits: its records come from other "+
@@ -193,7 +193,7 @@ func (s shape) checkPositions(frame string, positions []*holdfastv1.Position) *h
 	return nil
 }
 
-// requiredSplits counts the splits of which every cut has a position.
+// requiredSplits counts the splits for which every cut must include a position.
 func (s shape) requiredSplits() (n int) {
 	for _, required := range s.splits {
 		if required {
@@ -268,7 +268,7 @@ func checkLengths(where, what string, lengths []uint32, packed []byte, limit uin
 	return nil
 }
 
-// stateIDs lists the numbers of the subtask's states, for messages.
+// stateIDs lists the numbers of the subtask's states, for use in error messages.
 func (s shape) stateIDs() string {
 	if len(s.states) == 0 {
 		return "none"

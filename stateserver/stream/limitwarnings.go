@@ -24,8 +24,8 @@ type limitWarnings struct {
 	lookedAt time.Time
 }
 
-// check lets the program's log know, once for each state of an attempt, when a state in the log or a value in it is near its
-// limit.
+// check writes a warning to the program's log when a state in the Raft log, or one of its values, nears its limit. It warns once
+// per state and attempt.
 func (w *limitWarnings) check() {
 	h := &w.x.hold
 	if h.opening || time.Since(w.lookedAt) < nearEvery {
@@ -49,7 +49,7 @@ func (w *limitWarnings) check() {
 	}
 }
 
-// The method about returns the warnings about one state.
+// `about` returns the warnings about one state.
 func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfastv1.StateId) (notices []string) {
 	limit := uint64(0)
 	for _, d := range space.States {

@@ -17,8 +17,8 @@ import (
 
 // The operator state of a chain lives in its process. It only passes through the host: into an ack, and back to the next attempt.
 
-// takeOperatorState validates the operator state in a frame. An error ends the stream; state that is merely too large declines the
-// checkpoint instead. The caller holds mu.
+// takeOperatorState validates the operator state in a frame. An error ends the stream; state that is merely too large makes the
+// host decline the checkpoint instead. The caller holds mu.
 func (x *session) takeOperatorState(frame string, states []*holdfastv1.OperatorState, declined *holdfastv1.Error) (p hosting.OperatorStatePart, e *holdfastv1.Error) {
 	if declined != nil {
 		return hosting.OperatorStatePart{Declined: failure.Clip(declined)}, nil
@@ -38,7 +38,7 @@ func (x *session) takeOperatorState(frame string, states []*holdfastv1.OperatorS
 }
 
 // fitsEntry checks that a command with operator state of the memory backend fits into a log entry. With long names and many
-// positions, it may not fit even though the state is within its limit.
+// positions, the command may not fit even though the state is within its limit.
 func fitsEntry(c proto.Message) *holdfastv1.Error {
 	n, limit := proto.Size(c), raftstore.MaxPayload-link.CommandOverheadBytes
 	if n <= limit {
@@ -63,7 +63,8 @@ func (x *session) operatorState(ctx context.Context, f facts, token uint64) ([]*
 // restoredBytes is the approximate size of the contents of one RestoredOperatorState.
 const restoredBytes = 1 << 20
 
-// restoredMessages distributes contents over messages. A content that does not fit continues in the next message.
+// restoredMessages splits the contents of operator states into messages. Content that does not fit into one message continues in
+// the next.
 func restoredMessages(token uint64, states []*holdfastv1.OperatorState) (out []*holdfastv1.RestoredOperatorState) {
 	room := 0
 	for _, s := range states {
@@ -81,7 +82,7 @@ func restoredMessages(token uint64, states []*holdfastv1.OperatorState) (out []*
 	return out
 }
 
-// inlineHandles returns the parts of an ack of the backend memory.
+// inlineHandles returns the inline parts of an ack for the memory backend.
 func inlineHandles(p hosting.OperatorStatePart) []*holdfastv1.StateHandle {
 	if p.Packed == nil {
 		return nil
@@ -89,7 +90,7 @@ func inlineHandles(p hosting.OperatorStatePart) []*holdfastv1.StateHandle {
 	return []*holdfastv1.StateHandle{coordinator.InlineOperatorState(p.Packed)}
 }
 
-// putInFlight adds the subtask's in-flight records to an ack of the memory backend. They have all arrived, because
+// putInFlight adds the subtask's in-flight records to an ack of the memory backend. Those records have all arrived, because
 // PendingView.InFlight sets a limit. The caller holds mu.
 func (x logState) putInFlight(r *internalv1.Ready) *holdfastv1.Error {
 	wait := x.hold.edges.inFlight(r.CheckpointId)

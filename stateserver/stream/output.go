@@ -17,13 +17,13 @@ import (
 // heldOutput tracks the output of a stream's attempt, both to sinks and to other subtasks. session.mu guards it.
 type heldOutput struct {
 	x *session
-	// host holds the output of the sinks. It is nil if there are none.
+	// `host` holds the output of the sinks. It is nil if there are no sinks.
 	host *output.Attempt
-	// sinks are the index and the specification of each sink by its number.
+	// `sinks` maps each sink's number to its index and specification.
 	sinks   map[uint32]outputSink
 	answers outputAnswers
-	// The field received is the newest output_seq. The field cuts holds that number as it was at the cut of each undecided
-	// checkpoint, and the field covered holds it as it was at the cut of the newest completed one.
+	// `received` is the newest output_seq. `cuts` holds the output_seq at the cut of each pending checkpoint. `covered` is the
+	// output_seq at the cut of the newest completed checkpoint.
 	received, covered uint64
 	cuts              map[uint64]uint64
 	lastCut           uint64
@@ -41,8 +41,7 @@ func (s outputSink) check(b *holdfastv1.OutputBatch) error {
 	return spool.CheckKafkaTimes(b)
 }
 
-// beginOutput gives an attempt its empty spool, if it has sinks whose output the host
-// publishes. The caller holds mu.
+// beginOutput creates an empty spool for an attempt, if the attempt has sinks whose output the host publishes. The caller holds mu.
 func (x *session) beginOutput(f facts) {
 	h, sinks := &x.hold, f.assign.GetSinks()
 	if len(sinks) == 0 && h.edges == nil {
@@ -131,7 +130,7 @@ func (x *session) onSinkOutput(f *holdfastv1.SinkOutput) {
 	out.host.Append(f.OutputSeq, sink.index, proto.Size(f.Batch), f.Batch)
 }
 
-// noteCut notes which output comes before the cut of a checkpoint. It returns false if that cut, or a later one, is noted already.
+// noteCut records which output precedes the cut of a checkpoint. It returns false if that cut, or a later one, is already recorded.
 func (out *heldOutput) noteCut(checkpoint uint64) bool {
 	if checkpoint <= out.lastCut {
 		return false
@@ -141,8 +140,7 @@ func (out *heldOutput) noteCut(checkpoint uint64) bool {
 	return true
 }
 
-// ready begins to write the output of a checkpoint whose cut was made. The error
-// ends the stream.
+// `ready` starts writing the output of a checkpoint whose cut was made. A returned error ends the stream.
 func (out *heldOutput) ready(checkpoint uint64) *holdfastv1.Error {
 	if out == nil || checkpoint <= out.x.hold.barriers.completed {
 		return nil
@@ -156,7 +154,7 @@ func (out *heldOutput) ready(checkpoint uint64) *holdfastv1.Error {
 	return nil
 }
 
-// completed drops the output that a completed checkpoint covers.
+// `completed` drops the output that a completed checkpoint covers.
 func (out *heldOutput) completed(checkpoint uint64) {
 	if out == nil {
 		return
@@ -170,7 +168,7 @@ func (out *heldOutput) completed(checkpoint uint64) {
 	}
 }
 
-// uncovered reports whether there is output that no completed checkpoint has.
+// `uncovered` returns an error if there is output that no completed checkpoint covers.
 func (out *heldOutput) uncovered() *holdfastv1.Error {
 	if out == nil || !out.x.hold.checkpoints || out.received == out.covered {
 		return nil
@@ -187,7 +185,7 @@ func (x *session) outputKept(token, through uint64) {
 	}
 }
 
-// answered records an acknowledgement, and tells the client up to which number all of its output is acknowledged.
+// `answered` records an acknowledgement, and tells the client the sequence number up to which all its output is acknowledged.
 func (out *heldOutput) answered(by int, through uint64) {
 	if all := out.answers.answered(by, through); all > 0 {
 		out.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_SinkAck{SinkAck: &holdfastv1.SinkAck{
@@ -202,20 +200,20 @@ func (x *session) outputFailed(token uint64, e *holdfastv1.Error) {
 	if !x.has(token) {
 		return
 	}
-	// The log entry takes the attempt from the stream, and the method follow tells the client.
+	// The log entry removes the attempt from the stream, and `follow` tells the client.
 	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 }
 
 const (
 	// maxOutputsInFlight is limits.outputs_in_flight of a job whose units may be files.
 	maxOutputsInFlight = 32
-	// outputMessageBytes is about what clients put into a message.
+	// outputMessageBytes is the approximate size of the output messages that clients send.
 	outputMessageBytes = 256 << 10
 )
 
 // outputsInFlight returns how many unacknowledged output messages a job's client may have. If units must fit into the log, the
-// messages in flight must still fit once acknowledgements are withheld. If records move between subtasks, the limit is that of the
-// exchange.
+// messages in flight must still fit once acknowledgements are withheld. If records move between subtasks, the limit is the
+// exchange's limit.
 func outputsInFlight(view *coordinator.View, jobID string) uint32 {
 	spec, limit := view.Describe(jobID).GetSpec(), maxOutputsInFlight
 	if coordinator.LargestRegion(spec) > 0 {

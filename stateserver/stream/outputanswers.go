@@ -17,10 +17,11 @@ type openOutput struct {
 	by  int
 }
 
-// add notes that an output waits for an answer.
+// add records that an output message is waiting for an acknowledgement.
 func (a *outputAnswers) add(seq uint64, by int) { a.open = append(a.open, openOutput{seq, by}) }
 
-// answered records an acknowledgement. It returns the number up to which all output is acknowledged, or 0 if that has not advanced.
+// `answered` records an acknowledgement. It returns the sequence number up to which all output is acknowledged, or 0 if that has
+// not advanced.
 func (a *outputAnswers) answered(by int, through uint64) (all uint64) {
 	a.through[by] = through
 	for len(a.open) > 0 && a.open[0].seq <= a.through[a.open[0].by] {

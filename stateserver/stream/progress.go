@@ -19,7 +19,7 @@ type sourceKey struct{ job, operator string }
 // sourceProgress is the client's latest report on the source of the attempt that a stream holds.
 type sourceProgress struct {
 	operator string
-	// resumed is set if an earlier stream has already counted records of this attempt.
+	// `resumed` is set if an earlier stream has already counted records of this attempt.
 	resumed, heard bool
 	records        uint64
 	failed         uint64
@@ -62,7 +62,7 @@ func (x *session) inHand() *internalv1.RecordInHand {
 	}
 }
 
-// recordCounts are records that were processed, and those of them that failed.
+// recordCounts holds the number of processed records, and how many of them failed.
 type recordCounts struct{ records, failed uint64 }
 
 func (h *Sessions) countRecords(of sourceKey, n recordCounts) {
@@ -75,7 +75,7 @@ func (h *Sessions) countRecords(of sourceKey, n recordCounts) {
 // Source is the progress of this host's subtasks in one source of a job.
 type Source struct {
 	JobID, Operator string
-	// Records counts the records processed since this host has continuously had streams of the source.
+	// Records counts the records processed during the current unbroken period in which this host has had streams of the source.
 	Records uint64
 	// Failed counts the records that failed and were skipped or sent to a dead-letter topic.
 	Failed uint64
@@ -118,7 +118,7 @@ func (h *Sessions) Sources() []Source {
 	return out
 }
 
-// totals returns what is kept of the totals that the client reports, with the notices of this host. The caller holds mu.
+// `totals` returns the retained part of the totals that the client reported, plus this host's notices. The caller holds mu.
 func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	reported = slices.Concat(reported, x.hold.notices)
 	if len(reported) == 0 || !feature.OperatorTotals.EnabledAt(x.node.ClusterVersion()) {
@@ -127,7 +127,7 @@ func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.Op
 	return coordinator.BoundTotals(reported, x.chain())
 }
 
-// notify adds a notice of this host to the totals of an operator and to the program's log, once in an attempt. The caller holds mu.
+// notify adds a notice from this host to the totals of an operator and to the program's log, once per attempt. The caller holds mu.
 func (x *session) notify(operator, kind, text string) {
 	h := &x.hold
 	if slices.ContainsFunc(h.notices, func(t *holdfastv1.OperatorTotals) bool { return t.OperatorUid == operator && t.Notices[0].Kind == kind }) {

@@ -172,7 +172,7 @@ func (x *session) onFinished(f *holdfastv1.Finished) {
 		return
 	}
 	if state.Declined != nil {
-		// The client would send it again on its next stream, for ever.
+		// The client would resend the frame on every new stream, forever.
 		x.refuse(x.hold, f.Seq, state.Declined)
 		return
 	}
@@ -186,8 +186,8 @@ func (x *session) onFinished(f *holdfastv1.Finished) {
 	x.hold.state.finish(f, state)
 }
 
-// onFailed reports the failure under the server's context: the client has
-// stopped the attempt, and its stream may end before the log answers.
+// onFailed reports a failed attempt to the log. It uses the server's context, because the client has stopped the attempt and the
+// stream may end before the log answers.
 func (x *session) onFailed(f *holdfastv1.Failed) {
 	if !x.current(f.FencingToken, "Failed") {
 		return
@@ -244,7 +244,7 @@ func (x *session) onSplitsFound(f *holdfastv1.SplitsFound) {
 	}}})
 }
 
-// submit proposes a command that outlives the stream.
+// submit proposes a command, and keeps the proposal alive even if the stream ends.
 func (x *session) submit(c *internalv1.Command) {
 	b, err := proto.Marshal(c)
 	if err != nil {

@@ -9,13 +9,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// relocation asks the client to take its stream to another node. session.mu guards all fields except sentAway.
+// `relocation` asks the client to move its stream to another node. session.mu guards all fields except sentAway.
 type relocation struct {
 	x *session
-	// sentAway is set once the client was asked, for whatever reason.
+	// sentAway is set once the client has been asked to move, for any reason.
 	sentAway atomic.Bool
-	// sentHome is set once the client was asked to go to the node with its job's state. drained is set once it was told that this
-	// node is stopping.
+	// sentHome is set once the client has been asked to move to the node that holds its job's state. `drained` is set once the
+	// client has been told that this node is stopping.
 	sentHome, drained bool
 	// standsSince is when the stream was first seen to be a standby that may have to leave.
 	standsSince time.Time
@@ -28,7 +28,7 @@ func (r *relocation) goAway() {
 	}}})
 }
 
-// moveTo asks the client to go to another node, if it can.
+// moveTo asks the client to move to another node, if the client can do so.
 func (r *relocation) moveTo(address string) {
 	r.sentAway.Store(true)
 	r.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
@@ -36,7 +36,7 @@ func (r *relocation) moveTo(address string) {
 	}}})
 }
 
-// sendAway asks the client to take the stream to another node.
+// sendAway asks the client to move the stream to another node.
 func (r *relocation) sendAway(address, why string) {
 	r.sentAway.Store(true)
 	r.x.log.Info("sending the stream to another node", "address", address, "why", why)
@@ -45,7 +45,8 @@ func (r *relocation) sendAway(address, why string) {
 	}}})
 }
 
-// leaveIfDraining asks the client to go to another node, once, when its turn has come.
+// leaveIfDraining asks the client to move to another node if this node is draining and the stream's turn has come. It asks only
+// once.
 func (r *relocation) leaveIfDraining(f facts) {
 	when := draining(r.x.s.sessions.draining.Load())
 	waits := when == atCheckpoint && f.holds && f.subtask.LeavesAtCheckpoint && !r.x.hold.opening
@@ -55,7 +56,7 @@ func (r *relocation) leaveIfDraining(f facts) {
 	}
 }
 
-// goHome asks a standby that cannot get a subtask here to move to the node that has the state of a waiting subtask.
+// goHome asks a standby that cannot get a subtask here to move to the node that holds the state of a waiting subtask.
 func (r *relocation) goHome(f facts) {
 	if r.sentHome {
 		return
@@ -72,7 +73,7 @@ func (r *relocation) goHome(f facts) {
 	r.sendAway(to, "the state of the subtask that waits is on another node")
 }
 
-// standsFor is how long a standby stays before it leaves for a region whose state is on several nodes.
+// standsFor is how long a standby waits before it moves to serve a region whose state is on several nodes.
 const standsFor = 200 * time.Millisecond
 
 // hasStood reports whether the stream has been a standby for long enough to leave, and otherwise schedules another check for that

@@ -11,27 +11,27 @@ import (
 )
 
 const (
-	// While data time lags, the states of windows and joins are compared with their limit at the interval roomEvery. Above roomPart
-	// of the limit, data time moves up to the watermark. The rest is room for changes that the client has not flushed yet.
+	// While data time lags, the states of windows and joins are compared with their limit every roomEvery. Above roomPart of the
+	// limit, data time moves up to the watermark. The rest is room for changes that the client has not flushed yet.
 	roomEvery = 100 * time.Millisecond
 	roomPart  = 0.6
 )
 
-// The reasons why closed windows are discarded, each with advice on making room.
+// These are the reasons why closed windows are discarded, each with advice on making room.
 const (
 	stateIsFull = "the state is near state.memory.max-size or its quota. Use a state backend with more room (state.backend.type: rocksdb)"
 	keyIsFull   = "one key has too many of them, or too large ones, which no state backend changes. Raise the idleness of the source, " +
 		"so that the watermark waits for a silent partition"
 )
 
-// revisionRoom keeps windows and joins from filling their state with what they hold only for revisions (rule T4).
+// revisionRoom keeps windows and joins from filling their state with data that they keep only for revisions (rule T4).
 type revisionRoom struct {
 	x *session
-	// operators are those of the chain that keep anything by data time.
+	// `operators` lists the chain's operators that retain any state based on data time.
 	operators []string
-	// hasInputs is set if any of them keeps provisional inputs, which need room although data time does not lag.
+	// hasInputs is set if any of those operators keeps provisional inputs, which need room even if data time does not lag.
 	hasInputs bool
-	// floor is how far data time was moved to make room.
+	// `floor` is the point to which data time was advanced to make room.
 	floor    int64
 	lookedAt time.Time
 	full     bool
@@ -48,7 +48,7 @@ func newRevisionRoom(x *session, a *holdfastv1.Assign) revisionRoom {
 	return r
 }
 
-// raise returns a mark whose data time is not below the floor.
+// raise returns m with its data time raised to at least `floor`.
 func (r *revisionRoom) raise(m watermark.Mark) watermark.Mark {
 	return m.WithDataTime(max(m.DataTime(), r.floor))
 }
@@ -68,8 +68,8 @@ func (r *revisionRoom) makeRoom(m watermark.Mark) watermark.Mark {
 	return r.raise(m)
 }
 
-// nearlyFull reports whether a state of one of the operators is near the limit of the memory backend. Without that limit, the job's
-// quota counts.
+// nearlyFull reports whether any state of the given operators is near the limit of the memory backend. Where that limit does not
+// apply, the job's quota is used instead.
 func (r *revisionRoom) nearlyFull(operators []string) (full bool) {
 	r.x.node.Read(func(view *coordinator.View, k *keyed.Store) {
 		v, ok := view.Subtask(r.x.hold.subtask)
@@ -90,8 +90,8 @@ func (r *revisionRoom) nearlyFull(operators []string) (full bool) {
 	return full
 }
 
-// giveUp moves data time up to a watermark, which discards closed windows, and reports why. It does nothing after the end of the
-// input, when the state cannot grow.
+// giveUp moves data time up to the watermark `to`, which discards closed windows, and reports the reason. It does nothing after the
+// end of the input, when the state cannot grow.
 func (r *revisionRoom) giveUp(to watermark.Mark, why string) {
 	if len(r.operators) == 0 || to.DataTime() == to.Time || to.Time == watermark.End {
 		return

@@ -27,8 +27,7 @@ import (
 // The protocol versions that this server speaks.
 const minProtocolVersion, maxProtocolVersion = 1, 1
 
-// helloTimeout bounds the time to the first message of a stream, if the session
-// timeout does not do so earlier.
+// helloTimeout is how long a stream may take to send its first message, unless the session timeout expires first.
 const helloTimeout = 10 * time.Second
 
 func (o *Service) helloTimeout() time.Duration {
@@ -50,12 +49,12 @@ var errJobEnded = errors.New("the job ended")
 type Config struct {
 	// HeartbeatInterval and SessionTimeout are sent to workers.
 	HeartbeatInterval, SessionTimeout time.Duration
-	// States and Spools have the working state and the output of attempts on this host.
+	// States holds the working state of the attempts on this host, and Spools holds their output.
 	States *hosting.States
 	Spools *output.Spools
 	// Exchange moves records between subtasks.
 	Exchange *exchange.Exchange
-	// Unfit returns why this node cannot serve workers now, or nil if it can.
+	// Unfit returns the reason why this node cannot serve workers now, or nil if it can.
 	Unfit func() *holdfastv1.Error
 	// AwaitCaughtUp waits briefly for a newly started node to catch up with the log, and returns an error if it has not.
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
@@ -74,12 +73,12 @@ type Service struct {
 	log      *slog.Logger
 }
 
-// New makes the service of a node, which keeps its streams in sessions.
+// New creates the stream service of a node. The service registers its streams in `open`.
 func New(n Node, open *Sessions, cfg Config) *Service {
 	return &Service{cfg: cfg, node: n, sessions: open, metrics: newMetrics(), log: cfg.Logger}
 }
 
-// view reads the state of this node.
+// `view` calls `read` with this node's applied state.
 func (o *Service) view(read func(m *coordinator.View)) {
 	o.node.Read(func(view *coordinator.View, _ *keyed.Store) { read(view) })
 }
@@ -263,7 +262,7 @@ func (x *session) sendLast(stream holdfastv1.OperatorService_RunServer) {
 	}
 }
 
-// cause returns what the client sees as the end of the stream.
+// `cause` returns the error that the client sees when the stream ends.
 func (x *session) cause() error {
 	err := context.Cause(x.ctx)
 	switch {
@@ -276,8 +275,8 @@ func (x *session) cause() error {
 	return status.Error(codes.Unavailable, err.Error())
 }
 
-// giveUp tells the log that an attempt has ended because its own worker reports a broken stream, so the subtask need not wait for
-// its host to time out. An error means that the log was not reached; the client will then report it again.
+// giveUp records in the log that an attempt has ended because its own worker reports a broken stream, so the subtask need not wait
+// for its host to time out. An error means that the log was not reached; the client will then report the broken stream again.
 func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfastv1.Error {
 	if v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING {
 		return nil
@@ -293,7 +292,7 @@ func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfa
 }
 
 // resume handles Hello.resume: either the attempt moves to this stream, or the client learns the current token. It proposes with
-// the token that this node has applied, and retries while that is outdated.
+// the token that this node has applied, and retries while that token is outdated.
 func (x *session) resume() {
 	attempt := x.hello.GetResume().GetAttempt()
 	if attempt == 0 {

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// outgoingQueue bounds the messages that wait for a slow client. If the client does not read, its stream ends.
+// outgoingQueue limits how many messages may wait for a slow client. If the client does not read, its stream ends.
 const outgoingQueue = 1024
 
 // tokensKept is how many old tokens of a stream are remembered, to distinguish late frames from frames with invalid tokens.
@@ -30,7 +30,7 @@ type Node interface {
 	ID() string
 	ClusterID() string
 	ClusterVersion() uint32
-	// Read, Watch and WaitApplied concern the state that this node has applied so far.
+	// Read, Watch and WaitApplied operate on the state that this node has applied so far.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Watch(jobID string) (changes <-chan struct{}, cancel func())
 	WaitApplied(ctx context.Context, index uint64) error
@@ -38,15 +38,16 @@ type Node interface {
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Submit(ctx context.Context, command []byte, done func(link.Answer))
 	Now() time.Time
-	// Context ends when the node stops serving. The node then waits for the goroutines started with Go.
+	// Context returns a context that ends when the node stops serving. The node then waits for the goroutines that the Go method
+	// started.
 	Context() context.Context
 	Go(f func())
 }
 
 // session is one operator stream on this host.
 //
-// Three goroutines serve a session: recv reads and validates frames, follow turns this node's state into messages, and send writes
-// them. They share the fields that mu guards.
+// Three goroutines serve a session. `recv` reads and validates frames, `follow` turns this node's state into messages, and `send`
+// writes those messages. The goroutines share the fields that mu guards.
 type session struct {
 	s       *Service
 	node    Node
@@ -63,43 +64,44 @@ type session struct {
 	pokes  chan struct{}
 	gets   getQueue
 	moves  relocation
-	// stopped is set if the client closed the stream without being asked to leave.
+	// `stopped` is set if the client closed the stream without being asked to leave.
 	stopped atomic.Bool
-	// assignment describes the newest token. Only the goroutine that runs the method follow uses it.
+	// `assignment` describes the assignment of the newest token. Only the `follow` goroutine uses it.
 	assignment assignment
 
 	mu     sync.Mutex
-	silent int // beats that the method follow has counted since the client last sent something
+	silent int // beats that `follow` has counted since the client last sent something
 	hold   held
-	// tokens are those that this stream was given, newest last.
+	// `tokens` lists the fencing tokens that this stream was given, newest last.
 	tokens []uint64
-	// agent is the name of the agent that the stream belongs to, or "".
+	// `agent` is the name of the agent that the stream belongs to, or "".
 	agent string
-	// sought maps open seek requests to the channels that wait for their answers.
+	// `sought` maps unanswered seek requests to the channels that wait for their answers.
 	sought      map[uint64]chan<- *holdfastv1.SplitsFound
 	soughtCount uint64
-	// resuming is the attempt that Hello.resume named, until it is settled.
+	// `resuming` is the attempt that Hello.resume named. It is set until the resume is settled.
 	resuming uint64
 	peeks    []*peek
-	// lastIndex is the index of the newest subtask. Its samples may still come after the stream has lost it.
+	// lastIndex is the index of the subtask that the stream held most recently. Samples from that subtask may still arrive after
+	// the stream has lost it.
 	lastIndex uint32
 }
 
-// held is the subtask that a stream holds.
+// `held` describes the subtask that a stream holds.
 type held struct {
 	subtask        uint64 // 0: standby
 	token, attempt uint64
 	shape          shape
-	ctx            context.Context // ends when the stream no longer holds it
+	ctx            context.Context // ends when the stream no longer holds the subtask
 	cancel         context.CancelFunc
 
 	nextSeq uint64 // the seq that the next frame must have
 	flying  window // frames that are not acknowledged to the client yet
-	ackedAt uint64 // highest index of an answer to this stream
+	ackedAt uint64 // the highest log index of any answer to this stream
 
 	checkpoints bool // the job has them
 	barriers    barriers
-	// atEnd is set once the input has ended, which was after the barrier of checkpoint endAfter.
+	// atEnd is set once the input has ended. The input ended after the barrier of checkpoint endAfter.
 	atEnd    bool
 	endAfter uint64
 	// begunAfter is the newest checkpoint that had completed when the stream took the attempt.
@@ -118,21 +120,21 @@ type held struct {
 	inHandSince time.Time
 
 	warnings limitWarnings
-	// notices are those that this host adds to the totals.
+	// `notices` lists the notices that this host adds to the totals.
 	notices []*holdfastv1.OperatorTotals
-	// unfinished are the states that the end of the input may leave with entries.
+	// `unfinished` lists the states that may still hold entries after the end of the input.
 	unfinished []unfinished
 
 	state workingState
-	// opening is set while the state is being opened. Nothing is sent to the client meanwhile.
+	// `opening` is set while the state is being opened. Nothing is sent to the client meanwhile.
 	opening bool
-	// restore measures the opening.
+	// `restore` measures the progress of opening the state.
 	restore *storage.Meter
-	// output is nil where the subtask has no sink whose output the host publishes, and no edges.
+	// `output` is nil if the subtask has neither edges nor a sink whose output the host publishes.
 	output *heldOutput
-	// edges is nil where no records move between the subtask and others.
+	// `edges` is nil if the subtask exchanges no records with other subtasks.
 	edges *heldEdges
-	// time is nil where the job has no event time.
+	// `time` is nil if the job does not use event time.
 	time *heldTime
 }
 
@@ -170,7 +172,7 @@ func (x *session) holds() bool {
 	return x.hold.subtask != 0
 }
 
-// poke makes follow look at the state again.
+// poke makes `follow` examine the state again.
 func (x *session) poke() {
 	select {
 	case x.pokes <- struct{}{}:
@@ -178,7 +180,7 @@ func (x *session) poke() {
 	}
 }
 
-// end ends the stream with a cause; the first one counts.
+// `end` ends the stream with the given cause. Only the first cause is kept.
 func (x *session) end(cause error) { x.cancel(cause) }
 
 func (x *session) fail(e *holdfastv1.Error) { x.end(failure.Status(e)) }
@@ -193,7 +195,7 @@ func (x *session) push(m *holdfastv1.HostMessage) {
 	}
 }
 
-// take makes the stream hold an attempt. The caller holds mu.
+// `take` makes the stream hold an attempt. The caller holds mu.
 func (x *session) take(f facts, nextSeq uint64) {
 	x.drop()
 	x.moves.standsSince = time.Time{}
@@ -218,7 +220,7 @@ func (x *session) take(f facts, nextSeq uint64) {
 	}
 }
 
-// drop makes the stream a standby. Pending proposals are abandoned; the log checks their tokens if they are still applied. The
+// drop makes the stream a standby. Pending proposals are abandoned; if they are applied anyway, the log checks their tokens. The
 // caller holds mu.
 func (x *session) drop() {
 	if x.hold.cancel != nil {
@@ -234,11 +236,11 @@ func (x *session) drop() {
 	x.hold = held{}
 }
 
-// has reports whether the stream still holds the attempt with a token. The caller holds mu.
+// `has` reports whether the stream still holds the attempt with the given token. The caller holds mu.
 func (x *session) has(token uint64) bool { return x.hold.subtask != 0 && x.hold.token == token }
 
-// current reports whether a frame belongs to the attempt that the stream holds. A frame with an older token of this stream is late,
-// and is dropped. A frame with an unknown or forgotten token ends the stream. The caller holds mu.
+// `current` reports whether a frame belongs to the attempt that the stream holds. A frame with an older token of this stream is
+// late, and is dropped. A frame with an unknown or forgotten token ends the stream. The caller holds mu.
 func (x *session) current(token uint64, frame string) bool {
 	if x.has(token) {
 		return true
@@ -262,8 +264,8 @@ func (x *session) unknownToken(token uint64) string {
 	return "this stream was never given its fencing token"
 }
 
-// window reserves room for a frame with a seq. The parameter size is a lower bound on the size that the client counts for the
-// frame: the keys, values and overhead of a flush, or the operator state of other frames. The caller holds mu.
+// `window` reserves room for a frame with a seq. `size` is a lower bound on the size that the client counts for the frame: the
+// keys, values and overhead of a flush, or the operator state of other frames. The caller holds mu.
 func (x *session) window(seq uint64, size int, frame string) bool {
 	h := &x.hold
 	switch {
@@ -280,8 +282,8 @@ func (x *session) window(seq uint64, size int, frame string) bool {
 	return true
 }
 
-// answered sends the client the result of a frame with a seq. The flag judged is set if a refusal has already ended the attempt in
-// the log; otherwise this host fails the attempt.
+// `answered` sends the client the result of a frame with a seq. `judged` is set if a refusal has already ended the attempt in the
+// log; otherwise this host fails the attempt.
 func (x *session) answered(h held, seq uint64, a link.Answer, judged bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -317,5 +319,5 @@ func fencedMessage(token, attempt uint64) *holdfastv1.HostMessage {
 	return &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Fenced{Fenced: &holdfastv1.Fenced{FencingToken: token, Attempt: attempt}}}
 }
 
-// view reads what the state says of this stream.
+// `view` calls `read` with this node's applied state.
 func (x *session) view(read func(m *coordinator.View)) { x.s.view(read) }

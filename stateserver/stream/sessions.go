@@ -11,38 +11,38 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/inspect"
 )
 
-// exitedKept is how long a host repeats that a process is gone, or has closed its stream.
+// exitedKept is how long a host keeps reporting that a process has exited or has closed its stream.
 const exitedKept = time.Minute
 
 // maxExited limits how many exited processes are reported. The exit of any further process is detected through its streams.
 const maxExited = 1024
 
-// Sessions are the operator streams of this host.
+// Sessions tracks the operator streams of this host.
 type Sessions struct {
-	// Changed wakes the reporter.
+	// Changed wakes the goroutine that reports the streams to the leader.
 	Changed chan struct{}
 	recent  inspect.Recent
 
 	mu       sync.Mutex
 	byID     map[string]*session
-	exited   map[string]time.Time       // process id: when it was reported
-	stopped  map[string]time.Time       // session id: when its client closed it
+	exited   map[string]time.Time       // by process id: when the exit was reported
+	stopped  map[string]time.Time       // by session id: when the client closed the stream
 	claims   map[claim]*session         // the session that discovers the splits of each source
 	records  map[sourceKey]recordCounts // records processed on this host, for sources with a stream here
 	inHand   map[string]ended           // by session id: the current records of streams that ended
-	lately   map[string]time.Time       // instance id: when it was last seen to have a stream here
+	lately   map[string]time.Time       // by instance id: when the instance last had a stream here
 	draining atomic.Int32
 }
 
 type claim struct{ job, operator string }
 
-// ended holds the record that a stream was processing when it ended.
+// `ended` holds the record that a stream was processing when it ended.
 type ended struct {
 	inHand *internalv1.RecordInHand
 	at     time.Time
 }
 
-// NewSessions returns the empty table.
+// NewSessions returns an empty set of sessions.
 func NewSessions() *Sessions {
 	return &Sessions{
 		Changed: make(chan struct{}, 1), byID: map[string]*session{},
@@ -58,7 +58,7 @@ func (h *Sessions) add(s *session) {
 	h.Notify()
 }
 
-// rank counts the streams of the same job here that come before a stream, in an order that all of them agree on.
+// `rank` returns the position of s among the same job's streams on this host. All those streams use the same order.
 func (h *Sessions) rank(s *session) (n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -109,7 +109,7 @@ func (h *Sessions) keepInHand(s *session) {
 	}
 }
 
-// claim reserves split discovery of a source for one stream of this host.
+// `claim` reserves split discovery of a source for one stream of this host.
 func (h *Sessions) claim(s *session, operator string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -121,7 +121,7 @@ func (h *Sessions) claim(s *session, operator string) bool {
 	return true
 }
 
-// answered reports whether a stream was asked for the splits of a source.
+// `answered` reports whether a stream was asked for the splits of a source.
 func (h *Sessions) answered(s *session, operator string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -138,7 +138,7 @@ func (h *Sessions) ProcessExited(id string) {
 	h.Notify()
 }
 
-// Notify wakes the reporter.
+// Notify wakes the goroutine that reports the streams to the leader.
 func (h *Sessions) Notify() {
 	select {
 	case h.Changed <- struct{}{}:
@@ -198,7 +198,7 @@ func (h *Sessions) Report(node string) *internalv1.ReportStreamsRequest {
 	h.mu.Unlock()
 	for _, s := range all {
 		if len(s.hello.OperatorUids) == 0 {
-			continue // it only introduces a slot whose stream is elsewhere (rule 3.9)
+			continue // this stream only introduces a slot whose own stream is elsewhere (rule 3.9)
 		}
 		if !leaving || s.holds() {
 			r.Streams = append(r.Streams, s.describe())
@@ -210,7 +210,7 @@ func (h *Sessions) Report(node string) *internalv1.ReportStreamsRequest {
 	return r
 }
 
-// recent drops the entries that are too old to report again, and lists the rest.
+// `recent` drops the entries that are too old to report again, and lists the rest.
 func recent(since map[string]time.Time) (ids []string) {
 	for id, at := range since {
 		if time.Since(at) > exitedKept {
@@ -222,14 +222,14 @@ func recent(since map[string]time.Time) (ids []string) {
 	return ids
 }
 
-// Drain asks every current and future stream to go to another node. If a stream's attempt would be lost with it, the stream is asked only
-// after the leader has ended that attempt at a checkpoint.
+// Drain asks every current and future stream to go to another node. If closing a stream would lose its attempt, the stream is asked
+// only after the leader has ended that attempt at a checkpoint.
 func (h *Sessions) Drain() { h.drain(atCheckpoint) }
 
-// GoAway is like Drain, but waits for no checkpoint.
+// GoAway is like Drain, but does not wait for a checkpoint.
 func (h *Sessions) GoAway() { h.drain(atOnce) }
 
-// draining says when streams must leave a node.
+// `draining` says when streams must leave a node.
 type draining int32
 
 const (
@@ -252,7 +252,7 @@ func (h *Sessions) drain(when draining) {
 // latelyKept is how long a stream that has left still belongs to an agent.
 const latelyKept = 10 * time.Minute
 
-// saw notes a slot for Lately, however short its stream may be. Only agents ask for that list.
+// `saw` records a slot for [Sessions.Lately], however short-lived the slot's stream is. Only agents ask for that list.
 func (h *Sessions) saw(instance string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -17,12 +17,12 @@ type sourceOrders struct {
 // askEvery is how often the leader is asked while a source waits for its alignment group.
 const askEvery = 100 * time.Millisecond
 
-// orders returns the instructions that accompany a watermark.
+// `orders` returns the instructions that accompany a watermark.
 func (t *heldTime) orders(m watermark.Mark, now time.Time) sourceOrders {
 	return sourceOrders{pause: t.member != nil && t.member.Waits(m, now), atEnd: t.source.AtEnd()}
 }
 
-// alignment returns the leader's report for a source in an alignment group, or nil for other sources.
+// `alignment` returns the report to send to the leader for a source in an alignment group, or nil for other sources.
 func (t *heldTime) alignment() *internalv1.StreamAlignment {
 	if t == nil || t.member == nil {
 		return nil
@@ -57,9 +57,9 @@ func (t *heldTime) followSink(f facts) {
 	t.tell()
 }
 
-// cutMark returns the watermark that had been passed on at a cut with the given time, or nil if nothing needs it. A source that
-// follows a sink needs it, and so does a chain that is split while timers are due. The mark is idle only if it has been idle since
-// the previous cut; otherwise a writer with occasional records would never advance time.
+// cutMark returns the watermark that had been passed on at a cut with the given time, or nil if it is not needed. A source that
+// follows a sink needs that watermark, and so does a chain that is split while timers are due. The mark is idle only if it has been
+// idle since the previous cut; otherwise a writer with occasional records would never advance time.
 func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {
 	if t == nil {
 		return nil

@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// discovery is the periodic search for new splits of a source, which one of the source's streams performs.
+// `discovery` is the periodic search for new splits of a source, which one of the source's streams performs.
 type discovery struct {
 	x     *session
 	next  time.Time // zero if this stream does not search
-	asked uint64    // the request that is not answered, or 0
+	asked uint64    // the id of the unanswered request, or 0
 	count uint64
 	// holdsTime is set while the source may have splits that nobody reads yet. Event time waits for the search (rule U7).
 	holdsTime bool
@@ -31,8 +31,8 @@ func (f *facts) setKnown(uid string, splits []*holdfastv1.Split) {
 	f.knownSplits[uid] = splits
 }
 
-// tellSplits sends the client the splits that it does not know yet. An earlier cut has no positions for them, which is correct: a
-// split without a position is read from its recorded start. The caller holds mu.
+// tellSplits sends the client the splits that the client does not know yet. An earlier cut has no positions for them, which is
+// correct: a split without a position is read from its recorded start. The caller holds mu.
 func (x *session) tellSplits(f facts) {
 	h := &x.hold
 	if f.subtask.Token != h.token {
@@ -57,8 +57,8 @@ func (x *session) tellSplits(f facts) {
 		FencingToken: h.token, Splits: add}}})
 }
 
-// splitsAfterResume sends the client all added splits, because this stream does not know which ones it has. The client ignores
-// duplicates. The caller holds mu.
+// splitsAfterResume sends the client all added splits, because this stream does not know which splits the client already has. The
+// client ignores duplicates. The caller holds mu.
 func (x *session) splitsAfterResume(f facts) {
 	x.hold.toldSplits = f.splits.First
 	for _, s := range f.splits.Added {
@@ -66,8 +66,8 @@ func (x *session) splitsAfterResume(f facts) {
 	}
 }
 
-// ask asks the client to look for new splits when a search is due. For a co-partitioned job the first search is immediate, because
-// new partitions would move its keys.
+// `ask` asks the client to look for new splits when a search is due. For a co-partitioned job the first search is immediate,
+// because new partitions would move the job's keys.
 func (d *discovery) ask(f facts) {
 	every, now := f.splits.Discover, time.Now()
 	switch {
@@ -92,7 +92,7 @@ func (d *discovery) ask(f facts) {
 		OperatorUid: f.assign.OperatorUid, ResolveOffsets: f.subtask.CheckpointsEnabled, Known: known, NewAtFirstOffset: true, RequestId: d.asked}}})
 }
 
-// hurry searches now, if this stream is the one that searches.
+// `hurry` starts a search now, if this stream is responsible for searching.
 func (d *discovery) hurry() {
 	if !d.next.IsZero() {
 		d.next, d.holdsTime = time.Now(), true
@@ -100,8 +100,8 @@ func (d *discovery) hurry() {
 	}
 }
 
-// releaseTime lets event time continue after a search. If the search has found new splits, event time first waits until their
-// subtasks hold it back.
+// releaseTime lets event time continue after a search. If the search has found new splits, event time first waits until the
+// subtasks that read those splits hold back the watermark.
 func (d *discovery) releaseTime(found bool) {
 	if !d.holdsTime {
 		return
@@ -117,7 +117,7 @@ func (d *discovery) releaseTime(found bool) {
 	t.tell()
 }
 
-// untilDiscovery returns how long until the client is to be asked.
+// untilDiscovery returns the time until the client must next be asked to search for splits.
 func (x *session) untilDiscovery() time.Duration {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -128,7 +128,7 @@ func (x *session) untilDiscovery() time.Duration {
 	return max(time.Until(d.next), time.Millisecond)
 }
 
-// answer handles the result of a search for new splits.
+// `answer` handles the result of a search for new splits.
 func (d *discovery) answer(f *holdfastv1.SplitsFound) {
 	if d.asked != f.RequestId {
 		return // the answer belongs to an attempt that has ended

@@ -20,31 +20,30 @@ import (
 )
 
 // workingState holds the keyed state of an attempt: in the log for the memory backend (logState), or on this host for all others
-// (hostState). The stream passes it the frames that have passed the common checks, in order and with mu held, so no method may
-// block. The result of a frame with a seq goes to session.answered.
+// (hostState). The stream hands over each frame after the common checks, in order and with mu held, so no method may block. The
+// result of a frame with a seq goes to session.answered.
 type workingState interface {
 	flush(f *holdfastv1.Flush)
-	// ready cuts a checkpoint after all preceding flushes.
+	// `ready` cuts a checkpoint after all preceding flushes.
 	ready(f *holdfastv1.CheckpointReady, state hosting.OperatorStatePart)
-	// finish ends the subtask after every frame before it.
+	// `finish` ends the subtask after all preceding frames are applied.
 	finish(f *holdfastv1.Finished, state hosting.OperatorStatePart)
 	get(g *holdfastv1.Get)
-	// lastSeq is the seq of Finished, once the subtask has finished.
+	// lastSeq returns the seq of Finished, once the subtask has finished.
 	lastSeq(v coordinator.SubtaskView) uint64
-	// decided abandons the writes for a checkpoint that no longer waits for the subtask.
+	// `decided` abandons the writes for a checkpoint that no longer waits for the subtask.
 	decided(v coordinator.SubtaskView)
-	// letGo is called when the stream no longer has the attempt.
+	// letGo is called when the stream no longer holds the attempt.
 	letGo(token uint64)
 }
 
-// logState is the state of the backend memory: each frame becomes an entry of the log, and is answered when that is
-// applied.
+// logState is an attempt's state in the memory backend. Each frame becomes a log entry, and is answered when that entry is applied.
 type logState struct {
 	*session
 	newest *proposedFrame // nil: none on this stream
 }
 
-// proposedFrame is a frame on its way through the log.
+// proposedFrame is a frame that has been proposed to the log.
 type proposedFrame struct {
 	answered chan struct{}
 	index    uint64 // the frame's log index, or 0 if unknown
@@ -85,7 +84,7 @@ func (x *logState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePar
 		Handles: inlineHandles(state), Totals: f.Totals,
 	}
 	if e := fitsEntry(end); e != nil {
-		// The client would send it again on its next stream, for ever.
+		// The client would resend the frame on every new stream, forever.
 		x.refuse(x.hold, f.Seq, e)
 		return
 	}
@@ -110,13 +109,13 @@ func (x *logState) proposeFrame(seq uint64, c *internalv1.Command) {
 				crashpoint.Hit(crashpoint.AckAnswered)
 			}
 		}
-		// The log entry of a refused flush also ends the attempt, but that of a refused Finish does not.
+		// The log entry of a refused flush also ends the attempt, but the entry of a refused Finish does not.
 		judged := c.GetFinish() == nil || a.Result.GetError().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_ATTEMPT_REFUSED
 		x.answered(h, seq, a, judged)
 	})
 }
 
-// get queues a Get. The Get waits until this node has applied everything that was acknowledged on the stream.
+// `get` queues a Get. The Get waits until this node has applied everything that was acknowledged on the stream.
 func (x *logState) get(g *holdfastv1.Get) {
 	size, waiting := int64(proto.Size(g)), x.gets.bytes.Load()
 	if len(x.gets.calls) == cap(x.gets.calls) || waiting > 0 && waiting+size > maxGetBytesOpen {
@@ -132,7 +131,7 @@ func (x *logState) get(g *holdfastv1.Get) {
 	log := func(read func(st keyed.Subtask, cfg *keyedstate.SpaceConfig) error) error {
 		return x.readLog(subtask, g.FencingToken, read)
 	}
-	// There is room: only this goroutine sends.
+	// The channel has room, because only this goroutine sends on it.
 	x.gets.calls <- &getCall{
 		get: g, size: size, atLeast: x.hold.ackedAt, after: after, ctx: x.hold.ctx, came: time.Now(), byPartition: x.hold.shape.byPartition,
 		read: func(r keysRead, vals *keyedstate.Values) error {
@@ -151,8 +150,8 @@ func (x *logState) get(g *holdfastv1.Get) {
 	}
 }
 
-// readLog reads under the token that asked: another attempt, or the end of the job, may have been applied since the
-// Get came.
+// readLog reads a subtask's state only if the given token is still current. Another attempt, or the end of the job, may have been
+// applied since the Get arrived.
 func (x *logState) readLog(subtask, token uint64, read func(st keyed.Subtask, cfg *keyedstate.SpaceConfig) error) (err error) {
 	x.node.Read(func(view *coordinator.View, k *keyed.Store) {
 		v, ok := view.Subtask(subtask)

@@ -5,8 +5,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// transfer returns the progress of the restore or the upload of the attempt that the stream holds, or nil
-// if neither is running. The caller holds mu.
+// `transfer` returns the progress of the held attempt's restore or upload, or nil if neither is running. The caller holds mu.
 func (x *session) transfer() *internalv1.StreamTransfer {
 	meter, checkpoint := x.hold.restore, uint64(0)
 	if !x.hold.opening {

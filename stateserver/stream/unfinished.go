@@ -15,11 +15,11 @@ type scanner interface {
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 }
 
-// unfinished is a state whose entries the end of the input does not emit.
+// `unfinished` describes a state whose entries are not emitted at the end of the input.
 type unfinished struct {
 	state    uint32
 	operator string
-	// text is a format string with one verb, for the number of entries.
+	// `text` is a format string with one verb, for the number of entries.
 	text string
 }
 
@@ -46,7 +46,7 @@ func unfinishedStates(states []coordinator.SubtaskState) (out []unfinished) {
 	return out
 }
 
-// countUnfinished returns a notice for each of the states that has entries.
+// countUnfinished returns a notice for each of the given states that is not empty.
 func countUnfinished(states []unfinished, st scanner, subtask uint32) (notices []*holdfastv1.OperatorTotals) {
 	for _, s := range states {
 		if n := countEntries(st, s.state); n > 0 {
@@ -57,7 +57,7 @@ func countUnfinished(states []unfinished, st scanner, subtask uint32) (notices [
 	return notices
 }
 
-// countEntries counts the entries of a state. It stops at an error, which the code that writes the state reports.
+// countEntries counts the entries of a state. It stops at the first error, and leaves reporting to the code that writes the state.
 func countEntries(st scanner, state uint32) (n int) {
 	const pageEntries = 4096
 	var after keyedstate.Cursor

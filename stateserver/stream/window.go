@@ -1,7 +1,7 @@
 package stream
 
-// window counts the frames with a seq that the client considers in flight: those after the seq of the last FlushAck. One answer can
-// acknowledge many frames, since a duplicate frame is answered with the last applied seq. The window therefore follows the
+// `window` counts the frames with a seq that the client considers in flight: those after the seq of the last FlushAck. One answer
+// can acknowledge many frames, since a duplicate frame is answered with the last applied seq. The window therefore follows the
 // acknowledged seq, not the number of answers.
 type window struct {
 	acked uint64 // the last seq acknowledged to the client, or the seq that the attempt started with
@@ -18,7 +18,7 @@ func (w *window) add(size int) {
 	w.bytes += size
 }
 
-// ackThrough releases every frame up to a seq.
+// ackThrough releases every frame up to and including `seq`.
 func (w *window) ackThrough(seq uint64) {
 	for w.acked < seq && len(w.sizes) > 0 {
 		w.bytes -= w.sizes[0]

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// lookEvery is how often the leader polls for decided checkpoints. A job remembers its last ten.
+// lookEvery is how often the leader polls for decided checkpoints. A job remembers its last ten checkpoints.
 const lookEvery = 100 * time.Millisecond
 
 // Node is the part of a node that a tracer depends on.
@@ -46,7 +46,7 @@ func (t *Tracer) Follow(ctx context.Context, node Node) {
 	}
 }
 
-// progress has the newest traced checkpoint of each job, by job id. It is nil if the node has just become leader.
+// `progress` maps each job's id to its newest traced checkpoint. It is nil if the node has just become leader.
 type progress map[string]uint64
 
 // advance finds the checkpoints that were decided since the last call.
@@ -76,7 +76,7 @@ func isDecided(c *holdfastv1.Checkpoint) bool {
 	return c.GetStatus() > holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING
 }
 
-// The function after returns the decided checkpoints of a job that have a higher id than the given one, oldest first.
+// `after` returns the job's decided checkpoints whose id is greater than `id`, oldest first.
 func after(view *coordinator.View, jobID string, id uint64) (out []interval) {
 	history, _ := view.Checkpoints(jobID)
 	job := view.Describe(jobID)

@@ -10,10 +10,10 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 )
 
-// tracesPath follows the base URL of a collector.
+// tracesPath is the path that is appended to a collector's base URL.
 const tracesPath = "/v1/traces"
 
-// newExporter returns an exporter for a base URL, or for the full URL at which a collector takes traces.
+// newExporter returns an exporter for a base URL, or for the full URL at which a collector accepts traces.
 func newExporter(endpoint *url.URL) (sdktrace.SpanExporter, error) {
 	to := func(u *url.URL) (sdktrace.SpanExporter, error) {
 		// A failed batch is not retried. The next one is as useful, and the log reports the failure at once.
@@ -35,7 +35,7 @@ func newExporter(endpoint *url.URL) (sdktrace.SpanExporter, error) {
 	return &either{asGiven, asBase}, err
 }
 
-// The type either sends the spans to whichever of two URLs accepts them, because a path such as /otlp may be a base URL, or the
+// `either` sends the spans to whichever of two URLs accepts them, because a path such as /otlp may be a base URL, or the
 // collector's own path for traces. The batch processor never calls it concurrently.
 type either struct{ first, second sdktrace.SpanExporter }
 

@@ -14,15 +14,15 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxSplits limits the splits that a span lists.
+// maxSplits limits how many splits a span lists.
 const maxSplits = 100
 
 func count(name string, n uint64) attribute.KeyValue { return attribute.Int64(name, int64(n)) }
 
 func micros(n uint64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// barrierAndCut returns when a subtask saw the first barrier of a checkpoint, and when it had passed it on. Neither is after the
-// acknowledgement, although clocks differ.
+// barrierAndCut returns when a subtask saw the first barrier of a checkpoint, and when the subtask had forwarded that barrier.
+// Neither time is later than the acknowledgement, even if clocks differ.
 func barrierAndCut(c *holdfastv1.Checkpoint, a *holdfastv1.SubtaskAck) (barrier, cut time.Time) {
 	acked := time.UnixMilli(a.AckedMs)
 	barrier = earlier(time.UnixMilli(c.TriggeredMs).Add(micros(a.Times.GetStartDelayUs())), acked)
@@ -36,13 +36,14 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// interval is a decided checkpoint together with the previous completed one, where its records begin. The previous one may be nil.
+// An `interval` pairs a decided checkpoint with the previous completed checkpoint, at which the interval's records begin. The
+// previous checkpoint may be nil.
 type interval struct {
 	job          *holdfastv1.JobDescription
 	this, before *holdfastv1.Checkpoint
 }
 
-// began returns the earliest time at which a subtask's first record could have arrived, and the acknowledgement of that cut, if
+// `began` returns the earliest time at which a subtask's first record could have arrived, and the acknowledgement of that cut, if
 // any.
 func (i interval) began(earlierAcks map[uint64]*holdfastv1.SubtaskAck, subtask uint64) (time.Time, *holdfastv1.SubtaskAck) {
 	if was := earlierAcks[subtask]; was != nil {
@@ -52,7 +53,7 @@ func (i interval) began(earlierAcks map[uint64]*holdfastv1.SubtaskAck, subtask u
 	return i.start(), nil
 }
 
-// start returns when the previous checkpoint began, or would have begun.
+// `start` returns when the previous checkpoint began, or would have begun.
 func (i interval) start() time.Time {
 	if i.before != nil {
 		return time.UnixMilli(i.before.TriggeredMs)
@@ -60,7 +61,7 @@ func (i interval) start() time.Time {
 	return time.UnixMilli(max(i.this.TriggeredMs-int64(i.job.Spec.GetCheckpoint().GetIntervalMs()), i.job.Summary.CreatedMs))
 }
 
-// checkpoint creates the root span, and the spans of the subtasks that have acknowledged.
+// `checkpoint` creates the root span of a checkpoint's trace, and the spans of the subtasks that have acknowledged.
 func (t *Tracer) checkpoint(i interval) {
 	c := i.this
 	at := place{jobID: i.job.Summary.JobId, checkpoint: c.Id}
@@ -106,8 +107,8 @@ func (t *Tracer) subtask(at place, i interval, a, was *holdfastv1.SubtaskAck, be
 	snapshot.End(trace.WithTimestamp(time.UnixMilli(a.AckedMs)))
 }
 
-// offsets lists the splits that have moved, as "topic-partition FROM..TO". The offset TO was not read yet, and FROM is empty if it
-// is unknown.
+// `offsets` lists the splits that have moved, as "topic-partition FROM..TO". The offset TO was not read yet, and FROM is empty if
+// it is unknown.
 func offsets(before, after []*holdfastv1.Position) (moved []string) {
 	split := func(p *holdfastv1.Position) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 	from := map[string]string{}
@@ -122,8 +123,8 @@ func offsets(before, after []*holdfastv1.Position) (moved []string) {
 	return moved
 }
 
-// Committed adds a span to the trace of a checkpoint when its output for a sink has reached the topics. sinkID is job id/uid/index
-// of the job that made the output, and the parameter began is when this node first knew of that output.
+// Committed adds a span to the trace of a checkpoint when the checkpoint's output for a sink has reached the topics. sinkID has the
+// form job id/uid/index, and names the job that produced the output. `began` is when this node first knew of that output.
 func (t *Tracer) Committed(sinkID string, topics []string, u *holdfastv1.OutputUnit, began, committed time.Time) {
 	if t == nil {
 		return

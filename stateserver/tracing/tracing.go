@@ -1,9 +1,9 @@
-// Package tracing exports OpenTelemetry traces. Each checkpoint has one, from the first poll of its records to the commit of their
-// output.
+// Package tracing exports OpenTelemetry traces. Each checkpoint has one trace, from the first poll of its records to the commit of
+// their output.
 //
 // Records carry no trace context, and programs are not involved. The leader builds its spans from the subtasks' acknowledgements,
 // and the node that publishes a sink adds the commit. Both derive the ids from job and checkpoint, so they agree on the trace and
-// its sampling. The price is that the time between two cuts is a single span, however many polls it has.
+// its sampling. The price is that the time between two cuts is a single span, however many polls happen in that time.
 package tracing
 
 import (
@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// maxQueued limits the spans that wait for the collector; more are dropped.
+	// maxQueued limits how many spans may wait for the collector. Further spans are dropped.
 	maxQueued = 16384
 	// sendPause is how long a span waits to be batched with others.
 	sendPause = time.Second
@@ -94,7 +94,7 @@ func (e *loggedExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadO
 	return nil
 }
 
-// place identifies a span by its checkpoint and its part of the trace. The root has no part.
+// A `place` identifies a span by its checkpoint and its part of the trace. The root has no part.
 type place struct {
 	jobID      string
 	checkpoint uint64
@@ -109,7 +109,7 @@ func (p place) ids() (t trace.TraceID, s trace.SpanID) {
 
 type placeKey struct{}
 
-// computedIDs derives the ids of a span from the place in its context.
+// computedIDs derives the ids of a span from the `place` value in the span's context.
 type computedIDs struct{}
 
 // NewIDs implements [sdktrace.IDGenerator].
@@ -124,7 +124,7 @@ func (c computedIDs) NewSpanID(ctx context.Context, _ trace.TraceID) trace.SpanI
 	return id
 }
 
-// start begins the root of a trace, or a child of it.
+// `start` starts the root span of a trace, or a child of that span.
 func (t *Tracer) start(p place, name string, at time.Time, attributes ...attribute.KeyValue) trace.Span {
 	ctx := context.WithValue(context.Background(), placeKey{}, p)
 	if p.part != "" {

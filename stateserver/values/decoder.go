@@ -14,14 +14,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// placeBytes is the size of a key that is an index in the list of an operator state.
+// placeBytes is the size of a key that encodes an index into an operator list state.
 const placeBytes = 8
 
-// Decoder makes the entries of one state readable. It is not safe for concurrent use.
+// Decoder decodes the entries of one state for display. It is not safe for concurrent use.
 type Decoder struct {
-	// Operator owns the state. Its definition says what the states of a window or a join mean. It may be nil.
+	// Operator is the operator that owns the state, or nil. Its definition tells how to interpret the states of a window or a join.
 	Operator *holdfastv1.Operator
-	// Value describes the values; for an operator state, one element.
+	// Value describes the state's values. For an operator state, it describes one element.
 	Value *holdfastv1.StateDescriptor
 	// OperatorState is nil for keyed state.
 	OperatorState *holdfastv1.OperatorStateDescriptor
@@ -31,8 +31,8 @@ type Decoder struct {
 	layout *window.Layout
 }
 
-// Decoders returns a decoder for each state of the operators. The parameter seen has the key types that the program did not
-// declare.
+// Decoders returns a decoder for each state of the operators. `seen` holds the observed key types of operators for which the
+// program declared none.
 func Decoders(operators []*holdfastv1.Operator, seen []*holdfastv1.KeyType) (all []Decoder) {
 	for _, o := range operators {
 		for _, d := range o.GetStates() {
@@ -45,7 +45,7 @@ func Decoders(operators []*holdfastv1.Operator, seen []*holdfastv1.KeyType) (all
 	return all
 }
 
-// Find returns the decoder of a state. If there is none, the result has only the names.
+// Find returns the decoder of the named state. If there is none, it returns a Decoder in which only the names are set.
 func Find(all []Decoder, uid, name string) Decoder {
 	for _, d := range all {
 		if d.Operator.GetUid() == uid && d.Value.GetName() == name {
@@ -55,7 +55,7 @@ func Find(all []Decoder, uid, name string) Decoder {
 	return Decoder{Operator: &holdfastv1.Operator{Uid: uid}, Value: &holdfastv1.StateDescriptor{Name: name}}
 }
 
-// KeyTypeOf returns the declared type of an operator's keys, else the type that they were seen to have, else "".
+// KeyTypeOf returns the declared type of an operator's keys. It falls back to the observed type in `seen`, and then to "".
 func KeyTypeOf(o *holdfastv1.Operator, seen []*holdfastv1.KeyType) string {
 	typ := coordinator.DeclaredKeyType(o)
 	for _, k := range seen {
@@ -71,25 +71,26 @@ func (d *Decoder) HasTimers() bool {
 	return d.Value.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS
 }
 
-// ServesTimers reports whether the state has timers, or the records that wait for them. It is shown only when requested by name.
+// ServesTimers reports whether the state holds timers, or records that wait for timers. Such a state is shown only when requested
+// by name.
 func (d *Decoder) ServesTimers() bool {
 	return d.HasTimers() || d.Value.GetName() == coordinator.WaitingForTimers
 }
 
-// HasPlaces reports whether the keys are indexes in the lists of subtasks.
+// HasPlaces reports whether the keys are indexes into the subtasks' lists.
 func (d *Decoder) HasPlaces() bool {
 	return d.OperatorState != nil && d.OperatorState.GetMode() != holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
 }
 
-// Entry is a decoded entry. Its JSON is the output of the command line and of REST.
+// Entry is a decoded entry. The command line and the REST API output its JSON encoding.
 type Entry struct {
-	// Subtask is set for an operator state, and Place if that is a list.
+	// Subtask is set for an operator state. Place is also set if that state is a list.
 	Subtask *uint32 `json:"subtask,omitempty"`
 	Place   *uint64 `json:"place,omitempty"`
 	Key     any     `json:"key,omitempty"`
 	// KeyHex is set if the key cannot be decoded, or is not printable text. Scripts for earlier releases read numbers from it.
 	KeyHex Hex `json:"key_hex,omitempty"`
-	// Value is a result of [DecodeState], or Rows. It is Hex if it cannot be decoded.
+	// Value holds a result of [DecodeState], or a [Rows]. It holds a [Hex] if the value cannot be decoded.
 	Value any `json:"value,omitempty"`
 	// Updated is set if the state has a TTL.
 	Updated Updated `json:"updated,omitempty"`
@@ -101,7 +102,7 @@ type Entry struct {
 	*Timer
 }
 
-// Entry decodes an entry, or with keysOnly its key. Whatever cannot be decoded is returned as bytes, with the reason.
+// Entry decodes an entry, or only its key if keysOnly is set. Whatever cannot be decoded is returned as bytes, with the reason.
 func (d *Decoder) Entry(e *holdfastv1.StateEntry, keysOnly bool) (out Entry) {
 	switch timer, isTimer := keyedstate.SplitTimer(e.GetKey()); {
 	case isTimer && d.HasTimers():
@@ -131,7 +132,7 @@ func (d *Decoder) Entry(e *holdfastv1.StateEntry, keysOnly bool) (out Entry) {
 	return out
 }
 
-// Decode decodes a stored value. The states of windows and joins give Rows.
+// Decode decodes a stored value. For the states of windows and joins, the result is a [Rows].
 func (d *Decoder) Decode(raw []byte) (any, Updated, error) {
 	if d.Operator.GetDefinition() == nil {
 		return DecodeState(d.Value, raw)
@@ -173,7 +174,7 @@ func (d *Decoder) Key(raw []byte) Entry {
 	return Entry{Key: key}
 }
 
-// TypedAs returns the type by which EncodeKey reads text.
+// TypedAs returns the type as which EncodeKey parses its text.
 func (d *Decoder) TypedAs() string {
 	if d.KeyType == Int64 || d.KeyType == Float64 || d.KeyType == Bool {
 		return cmp.Or(d.KeysAs, d.KeyType)

@@ -14,9 +14,9 @@ import (
 const (
 	// unmatchedState lists the left values of an outer interval join that have had no partner.
 	unmatchedState = "unmatched"
-	// simpleRows is among the wrapped states if the rows of a versioned table are in base64.
+	// simpleRows appears in the list of wrapped states if the rows of a versioned table are base64-encoded.
 	simpleRows = "rows of the simple mode"
-	// tableRead is what a join with the newest row of a table waits for.
+	// tableRead is the text that describes what a join with a table's newest row is waiting for.
 	tableRead = "the table to be read to its end"
 )
 
@@ -67,7 +67,7 @@ func (d *Decoder) keptValue(e statevalue.Entry) (Map, error) {
 	}
 }
 
-// awaited describes what a value with a timestamp is waiting for.
+// `awaited` describes what a value with a timestamp is waiting for.
 func (d *Decoder) awaited(at Time) Remark {
 	switch defined := d.Operator.Definition; defined.Kind {
 	case holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN:
@@ -99,7 +99,7 @@ func (d *Decoder) tableVersion(raw []byte) (any, error) {
 	if err != nil || string(row) == "null" || !slices.Contains(d.Operator.Definition.WrappedStates, simpleRows) {
 		return row, err
 	}
-	var simple struct{ Value []byte } // the job's specification does not have its type
+	var simple struct{ Value []byte } // the job's specification does not include the value's type
 	switch {
 	case json.Unmarshal(row, &simple) != nil:
 		return nil, misfit("row", row)

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Rows is what a window or a join holds for one key: a row for each window or kept value. The keys of a row are strings.
+// Rows holds the contents of a window or a join for one key, with one row for each window or retained value. The keys of a row are
+// strings.
 type Rows []Map
 
 // Columns returns the fields of a row, with each aggregate as a field of its own.

@@ -71,7 +71,7 @@ func (m Map) String() string {
 	return "{" + strings.Join(parts, ", ") + "}"
 }
 
-// element formats an element of a list or map. Text is quoted so that its end is unambiguous.
+// `element` formats an element of a list or map. Text is quoted so that its end is unambiguous.
 func element(v any) string {
 	if s, ok := v.(string); ok {
 		return fmt.Sprintf("%q", s)
@@ -79,7 +79,8 @@ func element(v any) string {
 	return Text(v)
 }
 
-// Updated holds the time of the last update of a value with a TTL. For a list or map it has one time for each element or entry, in order.
+// Updated holds the time of the last update of a value with a TTL. For a list or map it holds one time for each element or entry,
+// in order.
 type Updated []time.Time
 
 // MarshalJSON encodes a single time as a string, and several as an array.
@@ -90,8 +91,9 @@ func (u Updated) MarshalJSON() ([]byte, error) {
 	return json.Marshal([]time.Time(u))
 }
 
-// DecodeState decodes a stored value according to its state's descriptor: as Decode does, or into a List or Map of such values. For a state
-// with a TTL it also returns the update times. Bytes that do not fit the descriptor are an error.
+// DecodeState decodes a stored value according to its state's descriptor. The result is a value as [Decode] returns it, or a List
+// or Map of such values. For a state with a TTL it also returns the update times. Bytes that do not fit the descriptor are an
+// error.
 func DecodeState(d *holdfastv1.StateDescriptor, raw []byte) (any, Updated, error) {
 	timed := d.GetTtl().GetTtlMs() > 0
 	switch d.GetKind() {

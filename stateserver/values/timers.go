@@ -11,18 +11,18 @@ import (
 
 // Timer is a decoded timer, without its key.
 type Timer struct {
-	// Time is empty if its year does not have four digits.
+	// Time is empty if the year does not have four digits.
 	Time   string `json:"time,omitempty"`
 	TimeMs int64  `json:"time_ms"`
 	Name   string `json:"name,omitempty"`
-	// WaitsFor says what must reach the time, and for a built-in operator what happens then.
+	// WaitsFor says which kind of time must reach the timer's time. For a built-in operator, it also says what happens then.
 	WaitsFor string `json:"waits_for"`
 }
 
 // At returns the time as text.
 func (t *Timer) At() string { return cmp.Or(t.Time, Time(t.TimeMs).String()) }
 
-// purposes says what the timers of built-in operators do.
+// `purposes` describes what the timers of built-in operators do.
 var purposes = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW:           ", to close a window",
 	holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN:      ", to close a window",

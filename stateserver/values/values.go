@@ -1,5 +1,5 @@
-// Package values turns keys and values of state into text and back, by the types of docs/protocol.md (5.9) and the stored form of
-// windows and joins (16.2). The console, the command line and REST all read state through its [Decoder].
+// Package values converts state keys and values to and from text, according to the types of docs/protocol.md (5.9) and the stored
+// form of windows and joins (16.2). The console, the command line and REST all read state through its [Decoder].
 package values
 
 import (
@@ -37,7 +37,7 @@ func Known(typ string) bool {
 	return false
 }
 
-// Encode parses text as typ. Bytes are hexadecimal digits.
+// Encode parses `text` as a value of type typ. Bytes are written as hexadecimal digits.
 func Encode(typ, text string) ([]byte, error) {
 	switch typ {
 	case Bytes:
@@ -82,8 +82,8 @@ func encodeBool(text string) ([]byte, error) {
 	return []byte{0}, nil
 }
 
-// Decode decodes raw as typ, into a string, int64, float64 or NotFinite, bool, json.RawMessage, or Hex for bytes and messages. Bytes that do
-// not fit the type are an error.
+// Decode decodes `raw` as a value of type typ, into a string, int64, float64 or NotFinite, bool, json.RawMessage, or Hex for bytes
+// and messages. Bytes that do not fit the type are an error.
 func Decode(typ string, raw []byte) (any, error) {
 	switch typ {
 	case String:
@@ -130,23 +130,25 @@ func misfit(typ string, raw []byte) error {
 // NotFinite is NaN, +Inf or -Inf. JSON has no such numbers, so it is encoded as a string.
 type NotFinite string
 
-// Hex is bytes as hexadecimal digits.
+// Hex holds bytes as hexadecimal digits.
 type Hex string
 
 func hexOf(raw []byte) Hex { return Hex(hex.EncodeToString(raw)) }
 
-// pythonScalar matches the objects in which Python stores decimals, times and UUIDs. It cannot match within a string, whose quotes are escaped.
+// pythonScalar matches the objects in which Python stores decimals, times and UUIDs. It cannot match within a JSON string, because
+// quotes are escaped there.
 var pythonScalar = regexp.MustCompile(`\{"\$(?:Decimal":"(-?(?:0|[1-9]\d*)(?:\.\d+)?)"|(?:datetime|date|time|UUID)":("[^"\\]*"))\}`)
 
-// plainJSON replaces those objects by numbers and strings.
+// plainJSON replaces the objects that pythonScalar matches with numbers and strings.
 func plainJSON(text json.RawMessage) json.RawMessage {
 	return pythonScalar.ReplaceAll(bytes.TrimSpace(text), []byte("$1$2"))
 }
 
-// decimal is a string in JSON, and has no quotes in text.
+// A `decimal` is encoded as a string in JSON, but is printed without quotes in text.
 type decimal string
 
-// exactValue replaces those objects by strings, as in rows, because readers of JSON would round a number and drop its trailing zeros.
+// exactValue replaces the objects that pythonScalar matches with strings, as in rows, because readers of JSON would round a number
+// and drop its trailing zeros.
 func exactValue(text json.RawMessage) any {
 	text = bytes.TrimSpace(text)
 	if m := pythonScalar.FindSubmatch(text); m != nil && len(m[0]) == len(text) && m[1] != nil {
@@ -155,7 +157,7 @@ func exactValue(text json.RawMessage) any {
 	return json.RawMessage(pythonScalar.ReplaceAllFunc(text, func(object []byte) []byte { return object[bytes.IndexByte(object, ':')+1 : len(object)-1] }))
 }
 
-// Text formats a decoded value for a table cell. Text is quoted only if it is not printable.
+// Text formats a decoded value for a table cell. A string is quoted only if it is not printable.
 func Text(v any) string {
 	switch v := v.(type) {
 	case string:
@@ -172,7 +174,7 @@ func Text(v any) string {
 	}
 }
 
-// Printable reports whether text can be shown in a table as it is.
+// Printable reports whether s can be shown in a table as it is.
 func Printable(s string) bool {
 	for _, r := range s {
 		if !unicode.IsPrint(r) {

@@ -14,18 +14,18 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// form is the way in which a state stores accumulators. The state's name identifies it (docs/protocol.md, 16.2).
+// A `form` is the way in which a state stores accumulators. The state's name identifies the form (docs/protocol.md, 16.2).
 type form int
 
 const (
 	plainValues  form = iota // the state has no accumulators
 	parts                    // windows-TYPE
-	listsInParts             // windows-list-TYPE: a session of the simple mode has one for each session that it absorbed
+	listsInParts             // windows-list-TYPE: a simple-mode session has one accumulator for each session that it absorbed
 	wholeWindows             // window-accumulators-KIND-TYPE
 )
 
 const (
-	// The constant named is the type of a JSON object with an accumulator for each NAME:KIND.
+	// `named` is the type of a JSON object with an accumulator for each NAME:KIND.
 	named         = "named"
 	formerWindows = "windows"
 )
@@ -49,7 +49,7 @@ func (d *Decoder) contentType() (string, form) {
 	return Bytes, plainValues
 }
 
-// windows decodes the open windows of a key.
+// `windows` decodes the open windows of a key.
 func (d *Decoder) windows(raw []byte) (Rows, error) {
 	typ, f := d.contentType()
 	stored, err := d.split(typ, f, raw)
@@ -67,7 +67,7 @@ func (d *Decoder) windows(raw []byte) (Rows, error) {
 	return rows, nil
 }
 
-// split cuts a value into its accumulators.
+// `split` splits a value into its accumulators.
 func (d *Decoder) split(typ string, f form, raw []byte) (stored []window.Stored, err error) {
 	if d.layout == nil {
 		if d.layout, err = window.LayoutOf(d.Operator.Definition.Windows); err != nil {
@@ -80,7 +80,7 @@ func (d *Decoder) split(typ string, f form, raw []byte) (stored []window.Stored,
 	case listsInParts:
 		return d.layout.Parts(Bytes, raw)
 	}
-	for rest := raw[min(1, len(raw)):]; len(rest) > 0; { // after a flag, each has its start and its length
+	for rest := raw[min(1, len(raw)):]; len(rest) > 0; { // after a flag byte, each accumulator has its start and its length
 		e, next, err := statevalue.NextElement(rest[min(window.NumberBytes, len(rest)):], false)
 		if err != nil {
 			return nil, misfit("list of accumulators", raw)
@@ -90,7 +90,7 @@ func (d *Decoder) split(typ string, f form, raw []byte) (stored []window.Stored,
 	return stored, nil
 }
 
-// bounds returns the fields that say what an accumulator covers. Sliding windows share slices, which only the program can merge.
+// `bounds` returns the fields that say what an accumulator covers. Sliding windows share slices, which only the program can merge.
 func (d *Decoder) bounds(f form, w window.Window) Map {
 	switch defined := d.Operator.Definition.Windows; {
 	case defined.Count > 0:
@@ -101,7 +101,7 @@ func (d *Decoder) bounds(f form, w window.Window) Map {
 	return Map{{"start", Time(w.Start)}, {"end", Time(w.End)}}
 }
 
-// aggregates decodes an accumulator, and names its parts.
+// `aggregates` decodes an accumulator, and names its parts.
 func (d *Decoder) aggregates(typ string, f form, raw []byte) (Map, error) {
 	defined := d.Operator.Definition.Aggregates
 	if typ == named {
@@ -112,7 +112,7 @@ func (d *Decoder) aggregates(typ string, f form, raw []byte) (Map, error) {
 		kind = cmp.Or(defined[0].Kind, kind)
 	}
 	if f == parts && slices.ContainsFunc(d.Operator.States, holdsValues) {
-		kind = "values" // the accumulator only counts them
+		kind = "values" // the accumulator only counts the values
 	}
 	if slices.Contains([]string{"sum", "min", "max"}, kind) && len(raw) == window.NumberBytes && binary.LittleEndian.Uint64(raw) == aggregate.NullBits {
 		return Map{{kind, nil}}, nil
@@ -128,8 +128,8 @@ func (d *Decoder) aggregates(typ string, f form, raw []byte) (Map, error) {
 	return Map{{kind, v}}, err
 }
 
-// namedAggregates returns the aggregates in the order of the program. An aggregate that a new version has added may have no
-// accumulator yet.
+// namedAggregates returns the aggregates in the order in which the program defines them. An aggregate that a new version has added
+// may have no accumulator yet.
 func namedAggregates(defined []*holdfastv1.AggregateDefinition, raw []byte) (all Map, _ error) {
 	var stored map[string]json.RawMessage
 	if json.Unmarshal(raw, &stored) != nil {
@@ -145,7 +145,7 @@ func namedAggregates(defined []*holdfastv1.AggregateDefinition, raw []byte) (all
 	return all, nil
 }
 
-// result turns the accumulator of a built-in aggregate into its result.
+// `result` turns the accumulator of a built-in aggregate into its result.
 func result(kind string, accumulator any) any {
 	text, isJSON := accumulator.(json.RawMessage)
 	if !isJSON {

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// Alignment must never stop a job. Members therefore ignore reports that are older than the constant believed. They also ignore a
-// source that was not paused but whose time has not advanced for as long as the constant stalled says. Its broker may be down, or
-// its output may be waiting for the members that wait for it.
+// Alignment must never stop a job. Members therefore ignore reports that are older than `believed`. They also ignore a source that
+// was not paused but whose time has not advanced for the duration `stalled`. That source's broker may be down, or its output may be
+// waiting for the members that wait for it.
 const believed, stalled = 3 * time.Second, 10 * time.Second
 
 // Member is a source subtask of an alignment group.
 type Member struct {
 	drift time.Duration
-	// slowest is the last reported time of the group's slowest member.
+	// `slowest` is the last reported time of the group's slowest member.
 	slowest int64
 	heard   time.Time
-	// mark is the member's own event time. The field since is when that time last changed, or the member was last paused.
+	// `mark` is the member's own event time. `since` is when that time last changed, or the member was last paused.
 	mark  Mark
 	since time.Time
 }
@@ -29,7 +29,7 @@ func NewMember(drift time.Duration, now time.Time) *Member {
 // Heard sets the event time of the group's slowest member; End means that there is none.
 func (m *Member) Heard(slowest int64, now time.Time) { m.slowest, m.heard = slowest, now }
 
-// Waits is given the member's own event time, and reports whether the member must pause reading.
+// Waits reports whether the member must pause reading. `mark` is the member's own event time.
 func (m *Member) Waits(mark Mark, now time.Time) bool {
 	ahead := mark.Time != End && mark.Time > plus(m.slowest, m.drift.Milliseconds())
 	waits := ahead && !mark.Idle && now.Sub(m.heard) < believed
@@ -59,7 +59,7 @@ type report struct {
 	slowest map[Group]int64
 }
 
-// Report replaces the slowest members that a host has reported.
+// Report stores a host's report of the slowest time in each group, replacing the host's previous report.
 func (g *Groups) Report(host string, slowest map[Group]int64, now time.Time) {
 	if g.hosts == nil {
 		g.hosts = map[string]report{}

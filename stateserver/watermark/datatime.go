@@ -2,19 +2,19 @@ package watermark
 
 import "time"
 
-// dataTime is the least time that the records of several inputs have shown (rule T2 of docs/model/README.md). The clock does not
-// advance it.
+// dataTime tracks the minimum, over several inputs, of the time that each input's records have reached (rule T2 of
+// docs/model/README.md). The clock does not advance it.
 type dataTime struct {
 	at         int64
 	maxIdleLag time.Duration
-	// The field busy is a clock that runs only while inputs deliver records, so that a pause of all inputs does not count as
-	// silence of any one input. The field heard has that clock's reading at each input's last delivery.
+	// `busy` is a clock that runs only while inputs deliver records, so that a pause of all inputs does not count as silence of any
+	// one input. `heard` holds that clock's reading at each input's last delivery.
 	busy  time.Duration
 	heard []time.Duration
 	last  time.Time
 }
 
-// pauseParts limits what one gap between deliveries adds to dataTime.busy, to this fraction of the longest silence.
+// pauseParts limits how much one gap between deliveries adds to dataTime.busy: at most 1/pauseParts of maxIdleLag.
 const pauseParts = 5
 
 func (d *dataTime) delivered(input int, now time.Time) {

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// follower is the state of a source that reads what a sink of the same job writes. The source reaches a time of the sink once it
-// has read everything that the sink had written by then.
+// `follower` holds the state of a source that reads what a sink of the same job writes. The source reaches a time of the sink once
+// it has read everything that the sink had written by then.
 type follower struct {
-	// The field written is the minimum time over the sink's subtasks. It is nil until they have reported.
+	// `written` is the minimum time over the sink's subtasks. It is nil until they have reported.
 	written *Least
-	// The field ahead lists the times of the sink that the source has yet to reach, earliest first. It never has the end of time,
+	// `ahead` lists the times of the sink that the source has yet to reach, earliest first. It never contains the end of time,
 	// because the topic has its own end.
 	ahead []Mark
 }
 
-// mostAheadMarks limits follower.ahead for a source that lags by very many checkpoints.
+// mostAheadMarks limits the length of follower.ahead for a source that lags by very many checkpoints.
 const mostAheadMarks = 4096
 
 // Follow makes the source take its time from a sink, and ignore the timestamps of records.
@@ -30,7 +30,7 @@ func (s *Source) Written(marks []Mark, now time.Time) {
 			f.written.KeepDataTime(None, s.strategy.MaxIdleLag)
 		}
 	}
-	for i, m := range marks { // set all first, so that none becomes idle before another
+	for i, m := range marks { // set all inputs first, so that none becomes idle before another
 		if f.written.put(i, m) && !m.Idle {
 			f.written.Delivered(i, now)
 		}
@@ -53,8 +53,8 @@ func (s *Source) Reached(at int64) {
 	f.ahead = slices.DeleteFunc(f.ahead, func(m Mark) bool { return m.Time <= at })
 }
 
-// AtEnd returns the event time that the source reaches once it has read all that its splits have now, or None if that is no later than its
-// current time.
+// AtEnd returns the event time that the source reaches once it has read everything that its splits currently contain. It returns
+// None if that time is no later than its current time.
 func (s *Source) AtEnd() int64 {
 	if s.follows == nil || len(s.follows.ahead) == 0 {
 		return None

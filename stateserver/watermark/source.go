@@ -8,10 +8,10 @@ import (
 type Strategy struct {
 	// Delay is how much older a record may be than an earlier one.
 	Delay time.Duration
-	// A split that has been at its end for Idle no longer holds back the watermark. After Quiet, time advances with the clock; 0
-	// means never.
+	// A split that has been at its end for Idle no longer holds back the watermark. After a split has been at its end for Quiet,
+	// time advances with the clock. A Quiet of 0 means never.
 	Idle, Quiet time.Duration
-	// Settle is how long all splits must be at their ends before time advances to the newest of them; 0 means never.
+	// Settle is how long all splits must be at their ends before time advances to the newest split's time; 0 means never.
 	Settle time.Duration
 	// MaxIdleLag is how long a silent split holds back data time while others deliver. If 0, data time equals the watermark.
 	MaxIdleLag time.Duration
@@ -27,7 +27,7 @@ type Strategy struct {
 // mostAhead is how far a timestamp may be ahead of the clock and still move time.
 const mostAhead = 24 * time.Hour
 
-// pace is how often time is recomputed while it advances with the clock.
+// `pace` is how often time is recomputed while it advances with the clock.
 const pace = 500 * time.Millisecond
 
 // Source computes the watermark of a source subtask from the progress of its splits.
@@ -35,24 +35,24 @@ type Source struct {
 	strategy Strategy
 	splits   []split
 	least    *Least
-	// end is the mark after the last record, or nil.
+	// `end` is the mark after the last record, or nil.
 	end     *Mark
 	loading bool
-	// woke is when the first record came after all splits had been idle.
+	// `woke` is when the first record arrived after all splits had been idle.
 	woke time.Time
-	// follows is nil if time is derived from timestamps.
+	// `follows` is nil if time is derived from timestamps.
 	follows *follower
 }
 
 type split struct {
-	// The field read is the highest timestamp that was processed, and the field newest is the highest one that advances time. Both
-	// may be None.
+	// `read` is the highest timestamp that was processed, and `newest` is the highest timestamp that advances time. Both may be
+	// None.
 	read, newest int64
-	// The field shown is the newest timestamp for data time. A timestamp ahead of the clock counts as the moment when it was read.
-	// The field reported is the value that the client last reported.
+	// `shown` is the newest timestamp for data time. A timestamp ahead of the clock counts as the moment when it was read.
+	// `reported` is the value that the client last reported.
 	shown, reported int64
 	atEnd, vacant   bool
-	since           time.Time // when it was read to its end
+	since           time.Time // when the split was read to its end
 }
 
 // NewSource returns a source that starts at the time of the restored snapshot; without a snapshot, pass Start.
@@ -71,8 +71,8 @@ func (s *Source) Add() {
 	s.least.Add(Input{})
 }
 
-// Restore adds a split with the highest timestamp that it had in the restored snapshot, or None if it had no record. Until the split delivers
-// records again, it holds data time at the restored value.
+// Restore adds a split with the highest timestamp that it had in the restored snapshot, or None if it had no record. Until the
+// split delivers records again, the split holds data time at the restored value.
 func (s *Source) Restore(newest int64, now time.Time) {
 	s.Add()
 	if newest == None || !s.strategy.Strict && newest > now.Add(mostAhead).UnixMilli() {
@@ -93,10 +93,10 @@ func (s *Source) Newest(i int) int64 { return s.splits[i].read }
 
 // Progress is how far a split has been read.
 type Progress struct {
-	// Newest is the highest timestamp that was processed, or None. In Shown, timestamps that were ahead of the clock count as the
-	// moment when they were read.
+	// Newest is the highest timestamp that was processed, or None. Shown is like Newest, except that timestamps that were ahead of
+	// the clock count as the moment when they were read.
 	Newest, Shown int64
-	// AtEnd is set if all of the split is read.
+	// AtEnd is set if the split has been read to its end.
 	AtEnd bool
 	// Unordered is set while older records are still to come, so that the timestamps do not move time yet.
 	Unordered bool
@@ -104,7 +104,7 @@ type Progress struct {
 	Vacant bool
 }
 
-// Told sets the progress of a split.
+// Told records the reported progress of split i.
 func (s *Source) Told(i int, p Progress, now time.Time) {
 	x := &s.splits[i]
 	x.read = max(x.read, p.Newest)
@@ -132,7 +132,7 @@ func (s *Source) Told(i int, p Progress, now time.Time) {
 // Wake ends an idle period before the progress of the splits is known.
 func (s *Source) Wake(now time.Time) { s.woke = now }
 
-// idle reports whether all splits have been silent for long enough.
+// `idle` reports whether all splits have been silent long enough to count as idle.
 func (s *Source) idle(now time.Time) bool {
 	for i := range s.splits {
 		if !s.splits[i].idle(s.strategy, now) {
@@ -142,7 +142,7 @@ func (s *Source) idle(now time.Time) bool {
 	return true
 }
 
-// waits returns how much longer time is held after an idle period. New records may have arrived in all splits, here and in other
+// `waits` returns how much longer time is held after an idle period. New records may have arrived in all splits, here and in other
 // subtasks, and the split that is read first must not make the others' records late.
 func (s *Source) waits(now time.Time) time.Duration {
 	if s.strategy.Strict && s.strategy.Lists { // vacant splits wake up even if the idle timeout is infinite
@@ -151,7 +151,7 @@ func (s *Source) waits(now time.Time) time.Duration {
 	return max(s.woke.Add(s.strategy.Idle/2).Sub(now), 0)
 }
 
-// Raise moves the watermark and data time forward to a mark, unless they are already past it.
+// Raise moves the watermark and data time forward to the given mark, unless they are already past it.
 func (s *Source) Raise(to Mark) { s.least.Raise(to) }
 
 // Last notes that every record of a bounded source is processed. The watermark goes to the end of time, and data time to the slowest split
@@ -169,7 +169,7 @@ func (s *Source) Last(now time.Time) {
 	s.end = new(Ended(max(data, s.least.Mark().DataTime())))
 }
 
-// Drain takes both the watermark and data time to the end of time.
+// Drain advances both the watermark and data time to the end of time.
 func (s *Source) Drain() { s.end = new(Ended(End)) }
 
 // Mark returns the current event time.
@@ -188,8 +188,8 @@ func (s *Source) Mark(now time.Time) Mark {
 		standing.Vacant = standing.Idle && s.follows.written.Mark().Vacant
 		return standing
 	}
-	for i := range s.splits { // set all first, so that none becomes idle before another
-		// An older record undoes the advance by the clock.
+	for i := range s.splits { // set all inputs first, so that none becomes idle before another
+		// An older record cancels any advance that the clock caused.
 		s.least.inputs[i] = s.splits[i].mark(s.strategy, now)
 	}
 	if s.waits(now) > 0 {
@@ -203,7 +203,7 @@ func (s *Source) Mark(now time.Time) Mark {
 	return m
 }
 
-// latest returns the highest watermark that the clock allows.
+// `latest` returns the highest watermark that the clock allows.
 func (s Strategy) latest(now time.Time) int64 {
 	if s.Strict {
 		return End - 1
@@ -226,7 +226,7 @@ func (s *Source) Next(now time.Time) (wait time.Duration) {
 	}
 	soon(s.waits(now))
 	for _, x := range s.splits {
-		if x.newest > now.UnixMilli() && !s.strategy.Strict { // its time advances with the clock
+		if x.newest > now.UnixMilli() && !s.strategy.Strict { // the split's time advances with the clock
 			soon(pace)
 		}
 		if !x.atEnd {
@@ -246,7 +246,7 @@ func (s *Source) Next(now time.Time) (wait time.Duration) {
 	return wait
 }
 
-// silence returns for how long a split that is at its end is known to have had no record. After a listing with records, the silence
+// `silence` returns how long a fully read split is known to have received no record. After a listing with records, the silence
 // begins with the next listing, so the result may be negative.
 func (x *split) silence(s Strategy, now time.Time) time.Duration {
 	if x.newest == None {
@@ -255,12 +255,12 @@ func (x *split) silence(s Strategy, now time.Time) time.Duration {
 	return now.Sub(x.since) - s.Interval
 }
 
-// idle reports whether a split has been at its end for long enough.
+// `idle` reports whether a split has been at its end long enough to count as idle.
 func (x *split) idle(s Strategy, now time.Time) bool {
 	return x.vacant || x.atEnd && x.silence(s, now) >= s.Idle
 }
 
-// mark returns the event time of one split.
+// `mark` returns the event time of one split.
 func (x *split) mark(s Strategy, now time.Time) Mark {
 	still := time.Duration(0)
 	if x.atEnd {
@@ -283,7 +283,7 @@ func (x *split) mark(s Strategy, now time.Time) Mark {
 	return m.WithDataTime(minus(x.shown, delay+1))
 }
 
-// minus subtracts a non-negative duration, and stays above None.
+// `minus` returns t-d for a non-negative duration d. The result is clamped so that it stays above None.
 func minus(t, d int64) int64 {
 	if t < None+1+d {
 		return None + 1

@@ -21,17 +21,17 @@ type Mark struct {
 	Idle bool
 	// Settled is set once the input has been idle for a minute.
 	Settled bool
-	// Vacant is set for an idle input that has nothing from which it could read, and so does not hold data time either.
+	// Vacant is set for an idle input that has nothing from which it could read, and so does not hold back data time either.
 	Vacant bool
 	// Loading is set while a table has not been read yet. It keeps time from advancing.
 	Loading bool
-	// The flag lags is set if data time is earlier than Time. The field data then holds the data time.
+	// `lags` is set if data time is earlier than Time. `data` then holds the data time.
 	lags bool
 	data int64
 }
 
-// Ended returns the mark of an input that has ended at a data time, from which a next run of the job may continue (rule U8). With End,
-// nothing can follow.
+// Ended returns the mark of an input that ended at the given data time. A later run of the job may continue from that time (rule
+// U8), unless `data` is End.
 func Ended(data int64) Mark { return Mark{Time: End}.WithDataTimeMs(&data) }
 
 // DataTime returns data time: the part of the watermark's progress that records caused, as opposed to idleness or the clock.
@@ -42,8 +42,7 @@ func (m Mark) DataTime() int64 {
 	return m.Time
 }
 
-// WithDataTime returns the mark with another data time, which never passes the watermark. Data time that has reached End stays
-// there.
+// WithDataTime returns a copy of m with the given data time, capped at the watermark. Data time that has reached End stays there.
 func (m Mark) WithDataTime(data int64) Mark {
 	if m.DataTime() == End {
 		return m
@@ -51,7 +50,7 @@ func (m Mark) WithDataTime(data int64) Mark {
 	return m.WithDataTimeMs(&data)
 }
 
-// DataTimeMs returns data time as messages carry it: nil if it equals the watermark.
+// DataTimeMs returns data time in the form that messages use, which is nil if data time equals the watermark.
 func (m Mark) DataTimeMs() *int64 {
 	if !m.lags {
 		return nil
@@ -59,7 +58,7 @@ func (m Mark) DataTimeMs() *int64 {
 	return new(m.data)
 }
 
-// WithDataTimeMs returns the mark with the data time of a message.
+// WithDataTimeMs returns a copy of m with the given data time, which is in the form that messages use.
 func (m Mark) WithDataTimeMs(data *int64) Mark {
 	m.lags, m.data = data != nil && *data < m.Time, 0
 	if m.lags {
@@ -68,16 +67,16 @@ func (m Mark) WithDataTimeMs(data *int64) Mark {
 	return m
 }
 
-// hasTime reports whether the mark has an input's event time.
+// hasTime reports whether the mark carries an input's event time.
 func (m Mark) hasTime() bool { return m.Time != None && !m.Vacant }
 
-// Active returns the mark without its idleness.
+// Active returns a copy of m that is not idle.
 func (m Mark) Active() Mark {
 	m.Idle, m.Settled, m.Vacant = false, false, false
 	return m
 }
 
-// Before returns the mark itself or, if it is the end of time, the given earlier mark.
+// Before returns m, unless m is the end of time. In that case it returns `earlier`.
 func (m Mark) Before(earlier Mark) Mark {
 	if m.Time == End {
 		return earlier
@@ -112,17 +111,17 @@ type Input struct {
 // Least is the minimum event time over several inputs. It never decreases.
 //
 // Idle inputs are ignored while any input is active. When all are idle, time continues from its current value, by as much as the
-// slowest of them advances. Once all have settled, each source counts with its newest input.
+// slowest of them advances. Once all have settled, each source is represented by its newest input.
 type Least struct {
 	now    Mark
 	inputs []Mark
 	kinds  []Input
-	// The flag standing is set while all inputs are idle. The field stood is the combined time when that began, and the field base
-	// holds each input's time at that moment.
+	// `standing` is set while all inputs are idle. `stood` is the combined time when that period began, and `base` holds each
+	// input's time at that moment.
 	standing bool
 	stood    int64
 	base     []int64
-	// data is nil where data time equals the watermark.
+	// `data` is nil if data time equals the watermark.
 	data *dataTime
 }
 
@@ -136,7 +135,7 @@ func NewLeast(from int64, inputs int) *Least {
 	return l
 }
 
-// KeepDataTime makes data time follow the records, beginning at the given time. A silent input holds it back for maxIdleLag.
+// KeepDataTime makes data time follow the records, beginning at the given time. A silent input holds back data time for maxIdleLag.
 func (l *Least) KeepDataTime(from int64, maxIdleLag time.Duration) {
 	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs))}
 }
@@ -168,7 +167,7 @@ func (l *Least) put(input int, m Mark) bool {
 	return l.inputs[input] != was
 }
 
-// Delivered notes that an input has had records. It is called before the mark that they lead to is set.
+// Delivered records that an input has delivered records. Call it before setting the mark that results from those records.
 func (l *Least) Delivered(input int, now time.Time) {
 	if l.data != nil && l.kinds[input].Role != PlainTable {
 		l.data.delivered(input, now)
@@ -195,7 +194,8 @@ func (l *Least) HeldBackBy() int {
 	return by
 }
 
-// slowestBusy returns a table that is loading, else the slowest input that is not idle, else -1.
+// slowestBusy returns the index of a table that is still loading or, failing that, of the slowest input that is not idle. It
+// returns -1 if there is neither.
 func (l *Least) slowestBusy() int {
 	by := -1
 	for i, m := range l.inputs {
@@ -209,7 +209,7 @@ func (l *Least) slowestBusy() int {
 	return by
 }
 
-// counts reports whether an input may still advance or hold back time.
+// `counts` reports whether an input may still advance or hold back time.
 func (l *Least) counts(input int) bool {
 	return l.inputs[input].Time != End && l.kinds[input].Role != PlainTable
 }
@@ -273,7 +273,7 @@ func (l *Least) moveWatermark() {
 	case least != End:
 		l.raise(least)
 		l.goOn()
-	default: // none of them has had a record, so time continues from the inputs that have ended
+	default: // none of the remaining inputs has had a record, so time continues from the inputs that have ended
 		_, newest := l.endedAt()
 		l.raise(newest)
 	}
@@ -285,7 +285,8 @@ func (l *Least) moveWatermark() {
 	}
 }
 
-// endedAt returns the least and the newest data time at which streams have ended. If no stream has ended, they are End and None.
+// endedAt returns the earliest and the latest data time at which streams have ended. If no stream has ended, it returns End and
+// None.
 func (l *Least) endedAt() (least, newest int64) {
 	least, newest = End, None
 	for i, m := range l.inputs {
@@ -318,8 +319,8 @@ func (l *Least) goOn() {
 	l.raise(plus(l.stood, on))
 }
 
-// Raise moves the watermark and data time forward to a mark, unless they are already past it. Strict time can start with data time behind
-// the watermark, if an earlier version of the job had default time. Data time then catches up with the records.
+// Raise moves the watermark and data time forward to the given mark, unless they are already past it. Strict time can start with
+// data time behind the watermark, if an earlier version of the job had default time. Data time then catches up with the records.
 func (l *Least) Raise(to Mark) {
 	if l.data == nil && to.lags {
 		l.KeepDataTime(l.now.Time, 0)
@@ -332,7 +333,7 @@ func (l *Least) Raise(to Mark) {
 
 func (l *Least) raise(to int64) { l.now.Time = max(l.now.Time, to) }
 
-// plus adds a non-negative duration, and stays between None and End.
+// `plus` returns t+d for a non-negative duration d. The result is clamped so that it stays between None and End.
 func plus(t, d int64) int64 {
 	if d >= End-max(t, 0) {
 		return End - 1

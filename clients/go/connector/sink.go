@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// Sink writes rows exactly once with a connector of the nodes. Its methods return changed copies.
+// Sink writes rows exactly once, through a connector that runs on the nodes. Its methods return modified copies.
 type Sink struct{ to chain.ConnectorSink }
 
 // NewSink returns a sink of the named connector. The connector defines what a target is, such as a URL or a table. A sink with the

@@ -1,7 +1,8 @@
-// Package connector has a source and a sink for any connector of the nodes, given its name and its properties. The nodes validate both
-// when the job starts. A job with either takes a checkpoint every 10 seconds unless it sets an interval.
+// Package connector provides a source and a sink for any connector that runs on the nodes, given the connector's name and
+// properties. The nodes validate the name and properties when the job starts. A job that uses this source or sink takes a
+// checkpoint every 10 seconds unless it sets an interval.
 //
-// The packages filesystem and postgres have typed builders for the connectors that every node has. For Kafka, use the package
+// The packages filesystem and postgres provide typed builders for the connectors that every node has. For Kafka, use the package
 // kafka.
 package connector
 
@@ -20,7 +21,7 @@ import (
 // Properties configure a connector. They are stored with the job, so a secret must be a reference such as ${env:HOLDFAST_SECRET_NAME}.
 type Properties = map[string]string
 
-// The function with returns a copy of the properties that has one more property.
+// `with` returns a copy of `properties` in which `property` is set to `value`.
 func with(properties Properties, property, value string) Properties {
 	all := Properties{}
 	maps.Copy(all, properties)
@@ -28,7 +29,7 @@ func with(properties Properties, property, value string) Properties {
 	return all
 }
 
-// Source reads rows with a connector of the nodes. Its methods return changed copies.
+// Source reads rows through a connector that runs on the nodes. Its methods return modified copies.
 type Source struct {
 	connector  string
 	paths      []string
@@ -51,7 +52,7 @@ func (s *Source) With(property, value string) *Source {
 	return &Source{s.connector, s.paths, with(s.properties, property, value)}
 }
 
-// ForNodes returns the description of the source for the nodes. holdfast.FromSource calls it with the type of the stream.
+// ForNodes returns the source description that is sent to the nodes. holdfast.FromSource calls it with the type of the stream.
 func (s *Source) ForNodes(row reflect.Type) *simplev1.ConnectorSource {
 	c := &simplev1.ConnectorSource{Connector: s.connector, Paths: s.paths, Properties: s.properties}
 	columns := rowcodec.Columns(row)

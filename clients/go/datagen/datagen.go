@@ -41,7 +41,7 @@ func NewSource(o Options) *Source {
 	return &Source{o}
 }
 
-// topic is the name that splits and positions carry.
+// `topic` is the topic name used in splits and positions.
 const topic = "datagen"
 
 // Spec implements source.Source.

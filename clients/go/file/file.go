@@ -95,7 +95,7 @@ type reader struct {
 	lines  []*bufio.Reader
 	next   []int64
 	line   []byte
-	// current is the index of the file being read. The earlier files have been read completely.
+	// `current` is the index of the file being read. The earlier files have been read completely.
 	current int
 }
 
@@ -123,7 +123,7 @@ func (r *reader) Poll(_ context.Context, b *source.Batch, max int) error {
 	return nil
 }
 
-// read reads one line and returns its length, including the line ending. It returns 0 at the end of the file.
+// `read` consumes one line and returns its length, including the line ending. It returns 0 at the end of the file.
 func (r *reader) read() (int, error) {
 	r.line = r.line[:0]
 	for {

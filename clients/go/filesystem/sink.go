@@ -14,7 +14,8 @@ import (
 // Sink writes rows to files, exactly once. Its methods return changed copies.
 type Sink struct{ to connector.Sink }
 
-// NewSink returns a sink that writes files into a directory. Serialize its values with holdfast.ToRow. It can also take dead letters.
+// NewSink returns a sink that writes files into a directory. Serialize its values with holdfast.ToRow. The sink can also receive
+// dead letters.
 func NewSink(directory string, f format.Format) *Sink {
 	return &Sink{*connector.NewSink(name, urlOf(directory), f)}
 }
@@ -22,7 +23,7 @@ func NewSink(directory string, f format.Format) *Sink {
 // With sets any property.
 func (s *Sink) With(property, value string) *Sink { return &Sink{*s.to.With(property, value)} }
 
-// PartitionBy writes into a subdirectory for each value of some columns or functions of time, such as "country" and "hour(at)".
+// PartitionBy partitions the output into subdirectories by the given columns or time functions, such as "country" and "hour(at)".
 func (s *Sink) PartitionBy(parts ...string) *Sink {
 	return s.With("partition-by", strings.Join(parts, ","))
 }

@@ -1,5 +1,6 @@
-// Package filesystem has the source and the sink for files that the nodes read and write, on their disks or in S3. The paths must
-// be below the nodes' connector.allowed-roots. A job with either takes a checkpoint every 10 seconds unless it sets an interval.
+// Package filesystem provides a source and a sink for files that the nodes read and write, on their disks or in S3. The paths must
+// be below the nodes' connector.allowed-roots. A job that uses this source or sink takes a checkpoint every 10 seconds unless it
+// sets an interval.
 //
 // A path without a scheme is a local one, relative to the program's working directory. docs/files.md is the manual.
 package filesystem
@@ -53,17 +54,17 @@ func (s *Source) With(property, value string) *Source {
 	return &Source{*s.from.With(property, value)}
 }
 
-// Watch makes the source look for new files at an interval, and never end.
+// Watch makes the source look for new files at the given interval. The source then never ends.
 func (s *Source) Watch(every time.Duration) *Source {
 	return s.With("source.monitor-interval", millis(every))
 }
 
 func millis(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }
 
-// WithEventTime takes the timestamp of each record from a column, which has instants or milliseconds since 1970.
+// WithEventTime takes the timestamp of each record from the given column, which must contain instants or milliseconds since 1970.
 func (s *Source) WithEventTime(column string) *Source { return s.With("event-time", column) }
 
-// ForNodes returns the description of the source for the nodes. holdfast.FromSource calls it with the type of the stream.
+// ForNodes returns the source description that is sent to the nodes. holdfast.FromSource calls it with the type of the stream.
 func (s *Source) ForNodes(row reflect.Type) *simplev1.ConnectorSource { return s.from.ForNodes(row) }
 
 // Spec implements source.Source.

@@ -12,11 +12,11 @@ import (
 // Format holds the properties of a format. Its methods return changed copies.
 type Format map[string]string
 
-// CSV returns the format of CSV files with a header. Unless columns are declared, a source converts the text by [ColumnsOf] the type
-// of its stream.
+// CSV returns the format of CSV files with a header. Unless columns are declared, a source converts the text to the columns that
+// [ColumnsOf] returns for the stream's type.
 func CSV() Format { return Format{"format": "csv"} }
 
-// JSON returns the format of files with a JSON object on each line, and of Kafka records whose value is one.
+// JSON returns the format of files with a JSON object on each line, and of Kafka records whose value is a JSON object.
 func JSON() Format { return Format{"format": "json"} }
 
 // Text returns the format of files in which each line is a string.
@@ -45,16 +45,16 @@ func (f Format) WithColumns(columns string) Format { return f.With("columns", co
 // WithTimeZone sets the zone of times without an offset, by its IANA name. Without a zone, such a time cannot become a time.Time.
 func (f Format) WithTimeZone(name string) Format { return f.With("time-zone", name) }
 
-// WithLogin sets the login at a Schema Registry. The password is a reference to a secret of the nodes: ${env:HOLDFAST_SECRET_NAME} or
-// ${file:NAME}.
+// WithLogin sets the credentials for a Schema Registry. The password is a reference to a secret stored on the nodes:
+// ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}.
 func (f Format) WithLogin(user, password string) Format {
 	return f.With("registry.user", user).With("registry.password", password)
 }
 
 // ColumnsOf returns the columns of a struct, with the names that encoding/json gives its fields.
 //
-// A time.Time is a TIMESTAMP_LTZ, and a json.Number is a DECIMAL. A column is NOT NULL unless its field can be nil or has the option
-// omitempty or omitzero. The tag column sets another type:
+// A time.Time is a TIMESTAMP_LTZ, and a json.Number is a DECIMAL. A column is NOT NULL unless its field can be nil or has the
+// option omitempty or omitzero. The struct tag `column` overrides the type:
 //
 //	Day    string      `json:"day" column:"DATE NOT NULL"`
 //	Amount json.Number `json:"amount" column:"DECIMAL(12,2)"`

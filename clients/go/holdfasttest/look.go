@@ -8,7 +8,7 @@ import (
 )
 
 // Value returns what an operator has stored for a key in a ValueState or a ReducingState, or the accumulator in an
-// AggregatingState. The result found is false if the key has no value.
+// AggregatingState. The result `found` is false if the key has no value.
 func Value[T any, K holdfast.Key](test *Test, uid, state string, key K) (value T, found bool) {
 	test.t.Helper()
 	b, rules, found := stored(test, uid, state, key)
@@ -73,8 +73,8 @@ func Timers[K holdfast.Key](test *Test, uid string, key K) (timers []holdfast.Ti
 	return timers
 }
 
-// Metrics returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram appears as
-// NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
+// Metrics returns the metrics of all functions since the last restart, keyed by their dot-separated groups and names. A histogram
+// appears as NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
 func (test *Test) Metrics() map[string]float64 {
 	test.t.Helper()
 	test.start().checkpoint() // makes sure that the functions are open and idle

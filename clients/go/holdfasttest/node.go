@@ -24,12 +24,12 @@ type node struct {
 	token       uint64
 	inputs      uint64
 	checkpoints uint64
-	// The field through is the highest input that has been processed, and the field ready is the newest checkpoint that is ready.
+	// `through` identifies the highest input processed so far. `ready` identifies the newest checkpoint that is ready.
 	through, ready uint64
-	// The fields reached and data are the watermark and data time. The flag passing is set until the program has passed them on.
+	// `reached` is the watermark, and `data` is the data time. `passing` stays set until the program has forwarded both.
 	reached, data int64
 	passing       bool
-	// loading is set while the tables of joins count as not read yet.
+	// `loading` is set while the join tables are considered not yet fully read.
 	loading        bool
 	operatorStates []*holdfastv1.OperatorState
 }
@@ -75,7 +75,7 @@ func (n *node) assign() {
 	}
 }
 
-// input sends a value, and waits for all its effects.
+// `input` sends a value, and waits for all its effects.
 func (n *node) input(at int64, v sent) {
 	n.test.t.Helper()
 	value, err := n.test.values.Serialize(nil, v)
@@ -87,7 +87,7 @@ func (n *node) input(at int64, v sent) {
 	n.settle()
 }
 
-// readTables ends the loading of tables, so that the values that have waited are joined.
+// readTables marks the join tables as fully loaded, so that the waiting values are joined.
 func (n *node) readTables() {
 	n.test.t.Helper()
 	if n.loading {
@@ -132,16 +132,16 @@ func (n *node) checkpoint() {
 	n.stream.Complete(n.token, n.ready)
 }
 
-// restart takes the attempt away and begins another one.
+// `restart` revokes the current attempt and begins a new one.
 func (n *node) restart() {
 	n.stream.Revoke(n.token)
 	n.assign()
 }
 
-// answersWithin is how long a function may take for a value.
+// answersWithin is the maximum time that a function may take to process a value.
 const answersWithin = time.Minute
 
-// The method until answers the program's messages until the function done returns true.
+// `until` answers the program's messages until `done` returns true.
 func (n *node) until(done func() bool) {
 	n.test.t.Helper()
 	for deadline := time.Now().Add(answersWithin); !done(); {
@@ -156,14 +156,14 @@ func (n *node) until(done func() bool) {
 	}
 }
 
-// ended returns what Execute returned.
+// `ended` returns the result of Execute.
 func (test *Test) ended() error {
 	err := <-test.done
 	test.done <- err
 	return err
 }
 
-// take handles a message as a node would. It drops messages from an attempt that was taken away.
+// `take` handles a message as a node would. It drops messages from a revoked attempt.
 func (n *node) take(m *holdfastv1.OperatorMessage) {
 	n.test.t.Helper()
 	switch m := m.GetMessage().(type) {

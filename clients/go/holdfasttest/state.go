@@ -54,7 +54,7 @@ func newState(spec *holdfastv1.JobSpec) *state {
 }
 
 // lagOf returns how far an operator's data time trails the test's. The operator of Final has no definition from which to compute
-// the lag, so the test does not wait for its timers. They all fire with a watermark.
+// the lag, so the test does not wait for its timers. Those timers all fire when the watermark advances.
 func lagOf(o *holdfastv1.Operator) int64 {
 	if o.GetDefinition() == nil {
 		return math.MaxInt64
@@ -156,7 +156,7 @@ func (s *state) due(watermark, data, now int64) bool {
 	return false
 }
 
-// find returns the number of a state.
+// `find` returns the numeric id of an operator's named state.
 func (s *state) find(uid, name string) (uint32, error) {
 	var known []string
 	for _, id := range s.ids {
@@ -168,7 +168,7 @@ func (s *state) find(uid, name string) (uint32, error) {
 	return 0, fmt.Errorf("operator %q has no state %q; there are: %s", uid, name, strings.Join(known, ", "))
 }
 
-// live returns the value of a key in a state, without expired data.
+// `live` returns a key's value in the given state, leaving out expired data.
 func (s *state) live(id uint32, key []byte, now int64) (value []byte, rules statevalue.State, found bool) {
 	rules = faketest.Rules(s.descriptors[id])
 	stored, found := s.values[id][string(key)]

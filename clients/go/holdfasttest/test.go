@@ -9,7 +9,7 @@
 //	counts.Expect("a 1", "b 1", "a 2")
 //
 // The program runs as it does in a job, with the client's real state, limits and timers, against a node inside the test's process.
-// Each call returns when all its effects have happened.
+// Each call on the test returns only after it has taken full effect.
 //
 // For a table join, rows that are sent before the first watermark and before the test first checks any output form the initial
 // table. Values wait until these rows have been read.
@@ -49,7 +49,7 @@ type Test struct {
 	values *values
 	// probe belongs to the current attempt.
 	probe atomic.Pointer[probe.Attempt]
-	// The field all has the values of all inputs, in the order in which they were sent.
+	// `all` carries the values of all inputs, in the order in which they were sent.
 	all    *holdfast.DataStream[any]
 	inputs int
 	taps   int
@@ -131,7 +131,7 @@ func (test *Test) Quiet(time int64) {
 	n.watermark(time, n.data)
 }
 
-// End ends all inputs and advances event time to its end.
+// End ends all inputs and advances event time to the maximum.
 func (test *Test) End() {
 	test.t.Helper()
 	test.start().watermark(endOfTime, endOfTime)
@@ -162,7 +162,7 @@ type Input[T any] struct {
 	index int
 }
 
-// The type sent is a value on the way to its input.
+// `sent` is a value in transit to a test input.
 type sent struct {
 	input int
 	value any

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// values stores the values of a test, and sends only their indexes between operators. Values of any type thus arrive unchanged. It
-// is a holdfast.TypeSerializer.
+// `values` is a holdfast.TypeSerializer that stores a test's values and sends only their indexes between operators. Values of any
+// type therefore arrive unchanged.
 type values struct {
 	mu  sync.Mutex
 	all map[uint64]any
@@ -42,7 +42,7 @@ func (v *values) Deserialize(b []byte) (any, error) {
 	return value, nil
 }
 
-// The type nowhere is the placeholder source in the job's graph. It is never read, because the test sends the values.
+// `nowhere` is the placeholder source in the job's graph. It is never read, because the test sends the values.
 type nowhere struct{}
 
 func (nowhere) Spec() (source.Spec, error) { return source.Spec{Connector: "holdfasttest"}, nil }

@@ -47,7 +47,7 @@ func newBatchSizes(learned *learnedSizes, usual int32, compressed bool, asked *k
 	return &batchSizes{learned: learned, usual: usual, compressed: compressed, asked: asked, limits: map[string]int32{}, bounds: map[string]int32{}}
 }
 
-// The method of returns the batch size limit for a topic. franz-go calls it each time it has looked up the topic.
+// `of` returns the batch size limit for a topic. franz-go calls this method after each lookup of the topic.
 func (b *batchSizes) of(topic string) int32 {
 	if topic == "" { // franz-go passes no topic while it validates its options
 		return b.usual
@@ -119,8 +119,8 @@ func (b *batchSizes) misdated(r *kgo.Record, at time.Time, err error) error {
 	return fmt.Errorf("a record for partition %d has the timestamp %s; raise the topic's %s: %w", r.Partition, at.UTC().Format("2006-01-02T15:04:05.000Z"), b.told, err)
 }
 
-// refused handles a rejection for size. If a single record is too large, the error names it. If only the batch is too large, the
-// next attempt uses smaller batches.
+// `refused` handles a batch that the broker rejected as too large. If a single record is too large, the returned error identifies
+// that record. If only the batch is too large, the next attempt uses smaller batches.
 func (b *batchSizes) refused(r *kgo.Record, err error) error {
 	if !errors.Is(err, kerr.MessageTooLarge) && !errors.Is(err, kerr.RecordListTooLarge) {
 		return err
@@ -149,7 +149,7 @@ func (b *batchSizes) refused(r *kgo.Record, err error) error {
 // leastBatch is the smallest batch size limit that franz-go accepts.
 const leastBatch = 512
 
-// The constant most is the largest size of a record.
+// `most` is the maximum size of a record.
 const most = 1 << 30
 
 func recordBytes(r *kgo.Record) int {

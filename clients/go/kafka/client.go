@@ -16,7 +16,7 @@ const (
 	// firstLimit is the initial timeout of a request, so that a lost broker is noticed soon. The timeout doubles after each
 	// unanswered request, up to the request timeout that the user has configured.
 	firstLimit = 2 * time.Second
-	// commitTimeout limits a commit of offsets for display.
+	// commitTimeout is the timeout for committing offsets that are only for display.
 	commitTimeout = 30 * time.Second
 	retryEvery    = 250 * time.Millisecond
 	logEvery      = 10 * time.Second
@@ -38,7 +38,7 @@ type client struct {
 	// saidAt is when the current wait was last logged, or zero if the client is not waiting. failedAt is when a request last
 	// failed.
 	saidAt, failedAt time.Time
-	// The field limit is the timeout of the next request, and the field longest is the maximum timeout.
+	// `limit` is the timeout of the next request, and `longest` is the maximum timeout.
 	limit, longest   time.Duration
 	missing, refused trouble
 	// withoutGroup is source.DiscoverOptions.WithoutGroup.
@@ -48,7 +48,7 @@ type client struct {
 // trouble tracks a problem that may be temporary.
 type trouble struct{ since time.Time }
 
-// lasts records that the problem has occurred, and reports whether it has lasted for the given duration.
+// `lasts` records that the problem has occurred, and reports whether it has lasted for the given duration.
 func (t *trouble) lasts(long time.Duration) bool {
 	if t.since.IsZero() {
 		t.since = time.Now()
@@ -102,7 +102,7 @@ func ask[T any](ctx context.Context, c *client, what string, question func(conte
 	}
 }
 
-// waiting logs that the client is waiting, immediately and then every 10 s.
+// `waiting` logs that the client is waiting, immediately and then every 10 s.
 func (c *client) waiting(err error) {
 	c.failedAt = time.Now()
 	if time.Since(c.saidAt) < logEvery {
@@ -113,7 +113,7 @@ func (c *client) waiting(err error) {
 		"bootstrap.servers", c.source.properties["bootstrap.servers"], "error", err)
 }
 
-// answered logs that the wait has ended, if the wait was logged.
+// `answered` logs the end of a wait whose start was logged.
 func (c *client) answered() {
 	c.missing, c.refused = trouble{}, trouble{}
 	if c.saidAt.IsZero() {
@@ -123,7 +123,7 @@ func (c *client) answered() {
 	c.saidAt = time.Time{}
 }
 
-// final returns the error to report if err is permanent, and nil if a retry may help.
+// `final` returns the error to report if err is permanent, and nil if a retry may help.
 func (c *client) final(err error) error {
 	switch c.cluster.verdict(err) {
 	case unknown:
@@ -160,8 +160,8 @@ func (c *client) notFound(err error) error {
 	return e
 }
 
-// partitions lists the partitions of all the source's topics, without offsets. A pattern may match no topic yet, unless the source
-// is bounded and would never find one.
+// partitions lists the partitions of all the source's topics, without offsets. A pattern that matches no topic is an error only for
+// a bounded source, which would never find a topic later.
 func (c *client) partitions(ctx context.Context) (splits []source.Split, err error) {
 	topics, err := c.topics(ctx, c.source.topics...)
 	if err != nil {
@@ -191,7 +191,7 @@ func (c *client) topics(ctx context.Context, names ...string) (map[string]topic,
 	return ask(ctx, c, "read metadata", func(ctx context.Context) (map[string]topic, error) { return c.cluster.topics(ctx, names...) })
 }
 
-// offsets returns an offset for each partition. The parameter at is one of the offset constants, or a time in ms.
+// offsets returns an offset for each partition. `at` is one of the offset constants, or a time in ms.
 func (c *client) offsets(ctx context.Context, splits []source.Split, at int64) (map[TopicPartition]place, error) {
 	if len(splits) == 0 {
 		return nil, nil

@@ -213,8 +213,8 @@ func (k *columnar) committed(ctx context.Context, splits []source.Split) (map[To
 	return found, nil
 }
 
-// wake implements cluster. It joins and leaves the group, which makes the coordinator write. It must not disturb existing members,
-// whose own writes have the same effect.
+// wake implements cluster. It joins and leaves the group, which makes the coordinator write. `wake` must not disturb existing
+// members, whose own writes have the same effect.
 func (k *columnar) wake(ctx context.Context, topics []string) error {
 	groups, err := kadm.NewClient(k.kafka).DescribeGroups(ctx, k.group)
 	if err != nil || len(groups[k.group].Members) > 0 {

@@ -13,8 +13,8 @@ var connectionProperties = []string{
 	"bootstrap.servers", "client.", "security.", "sasl.", "ssl.", "https.", "enable.ssl.", "enable.sasl.", "socket.", "broker.", engineProperty,
 }
 
-// letterBytes is higher than the usual limit of a topic. A dead letter is larger than its record, and only the topic's own limit
-// should apply.
+// letterBytes is the producer's size limit for dead letters, set higher than the usual topic limit. A dead letter is larger than
+// its record, and only the topic's own limit should apply.
 const letterBytes = "10000000"
 
 // DeadLetterSink returns a sink for a topic on the cluster that the source reads. holdfast.DeadLetterTopic uses it.

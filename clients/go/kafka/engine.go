@@ -20,7 +20,7 @@ import (
 // Engine names the implementation that reads from and writes to Kafka.
 type Engine string
 
-// The engines. They give the same records, positions and errors.
+// The available engines. They produce the same records, positions and errors.
 const (
 	// Columnar is written in pure Go and is many times faster, because it does not allocate an object for each record. It does not
 	// support every property.
@@ -30,10 +30,10 @@ const (
 	Librdkafka Engine = "librdkafka"
 )
 
-// engineProperty chooses the engine of one source or sink. EnvEngine sets the default.
+// engineProperty is the property that selects the engine for one source or sink. EnvEngine sets the default.
 const (
 	engineProperty = "engine"
-	// EnvEngine is the environment variable for the engine of sources and sinks that name none.
+	// EnvEngine is the environment variable that selects the default engine for sources and sinks.
 	EnvEngine = "HOLDFAST_KAFKA_ENGINE"
 )
 
@@ -50,9 +50,9 @@ func engineOf(properties Properties) (Engine, error) {
 	return "", fmt.Errorf("%s is %q, but must be %s or %s", from, name, Columnar, Librdkafka)
 }
 
-// choose creates an object with the engine that the properties request. If they request none, it uses the columnar engine if that
-// supports all the properties, and otherwise librdkafka. If the program does not link librdkafka, the columnar engine replaces it.
-// The parameter ignored lists the properties that only librdkafka supports. An unknown engine is a permanent error.
+// `choose` creates an object with the engine that the properties request. By default it uses the columnar engine if that engine
+// supports all the properties, and librdkafka otherwise. If the program does not link librdkafka, the columnar engine is used
+// instead. `ignored` lists the properties that only librdkafka supports. An unknown engine is a permanent error.
 func choose[T any](properties Properties, ignored []string, permanent error, log *slog.Logger, columnar, librdkafka func() (T, error)) (made T, err error) {
 	e, err := engineOf(properties)
 	if err != nil {
@@ -97,7 +97,7 @@ func (s *Source) connect(log *slog.Logger) (cluster, error) {
 // readByLibrdkafka is a cluster whose records librdkafka reads. The columnar engine sends all other requests.
 type readByLibrdkafka struct {
 	cluster
-	reader engine.Reader // nil once read has handed it over
+	reader engine.Reader // nil once `read` has returned it to the caller
 }
 
 func newReadByLibrdkafka(s *Source, log *slog.Logger) (cluster, error) {
@@ -145,7 +145,7 @@ func (s *Sink) openLibrdkafka(options sink.OpenOptions) (sink.Writer, error) {
 	return w, nil
 }
 
-// checkLibrdkafka has librdkafka validate the sink's properties.
+// checkLibrdkafka asks librdkafka to validate the sink's properties.
 func (s *Sink) checkLibrdkafka() error {
 	w, err := s.openLibrdkafka(sink.OpenOptions{Logger: slog.New(slog.DiscardHandler), Notify: func() {}})
 	if err != nil {
@@ -173,14 +173,14 @@ func clientOptions(properties Properties, own TokenFunc, log *slog.Logger) (engi
 	return o, nil
 }
 
-// cluster is a Kafka cluster as an engine accesses it. Each method sends its request once, and the method verdict classifies the
-// errors. Only one goroutine may use it, except where a method says otherwise.
+// `cluster` is an engine's interface to a Kafka cluster. Each method sends its request once, and the method `verdict` classifies
+// the errors. Only one goroutine may use a cluster, except where a method says otherwise.
 type cluster interface {
-	// topics returns the named topics, or all visible topics if no names are given. A topic with an error is omitted from the list
-	// of all topics, and causes a *topicError if it was named.
+	// topics returns the named topics, or all visible topics if no names are given. A topic with an error causes a *topicError if
+	// it was requested by name, and is omitted otherwise.
 	topics(ctx context.Context, names ...string) (map[string]topic, error)
-	// offsets returns an offset for each partition. The parameter at is one of the offset constants, or a time in ms, which selects
-	// the first record at or after that time. A partition without such an offset is omitted.
+	// offsets returns an offset for each partition. `at` is one of the offset constants, or a time in ms, which selects the first
+	// record at or after that time. A partition without such an offset is omitted.
 	offsets(ctx context.Context, splits []source.Split, at int64) (map[TopicPartition]place, error)
 	// epochEnds returns the offset at which each split's leader epoch ends, if the partition's leader knows it.
 	epochEnds(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error)
@@ -191,16 +191,16 @@ type cluster interface {
 	wake(ctx context.Context, topics []string) error
 	// commit commits offsets for the group. Any goroutine may call it.
 	commit(splits []source.Split, positions []source.Position) error
-	// read returns an input that has no splits assigned yet.
+	// `read` returns a new input with no splits assigned yet.
 	read(ctx context.Context) (input, error)
-	// watch returns the tracker of the splits' end offsets. It is safe for concurrent use.
+	// `watch` returns the tracker of the splits' end offsets. It is safe for concurrent use.
 	watch() *fetch.Ends
 	// verdict classifies an error from the other methods.
 	verdict(err error) verdict
 	close() error
 }
 
-// The special values that the method offsets accepts instead of a time.
+// The special values that the method `offsets` accepts instead of a time.
 const (
 	stableOffset   = -100 // the end of the readable records
 	latestOffset   = -1   // the high watermark
@@ -224,9 +224,9 @@ func (e *topicError) Unwrap() error { return e.err }
 
 // input reads splits.
 type input interface {
-	// assign starts reading more splits at their start offsets. They are appended to the existing splits.
+	// assign starts reading more splits at their start offsets. The new splits are appended to the existing splits.
 	assign(splits []source.Split) error
-	// poll is like source.Reader.Poll, except that its errors must be classified with the method verdict, and that the method done
+	// poll is like source.Reader.Poll, except that its errors must be classified with the method `verdict`, and that the method `done`
 	// replaces io.EOF.
 	poll(ctx context.Context, b *source.Batch, max int) error
 	// done reports whether every split has reached its stop offset.

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 )
 
-// WithFormat returns a source whose records the nodes read and decode, as with [Source.OnNodes]. Deserialize them with
-// holdfast.FromRow. Package decoding does the same in the program, with less processor time.
+// WithFormat returns a source whose records the nodes read and decode, as with [Source.OnNodes]. Deserialize the records with
+// holdfast.FromRow. Package decoding does the same in the program, using less CPU time.
 func (s *Source) WithFormat(f format.Format) *Source {
 	c := s.OnNodes()
 	c.format = f
@@ -22,7 +22,7 @@ func (s *Sink) WithFormat(f format.Format) *Sink {
 	return c
 }
 
-// The method with returns a copy that also has the properties of a format.
+// `with` returns a copy of the properties with the format properties in f added.
 func (p Properties) with(f map[string]string) Properties {
 	all := Properties{}
 	maps.Copy(all, p)

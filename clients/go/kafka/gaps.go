@@ -10,16 +10,16 @@ import (
 // partitionLog describes the current state of a partition.
 type partitionLog struct {
 	origin source.Origin
-	// The flag there is set if the topic has the partition. Otherwise, origin is the only valid field.
+	// `there` is set if the partition exists in the topic. Otherwise, `origin` is the only valid field.
 	there bool
 	first place
-	// end is the high watermark, because a position after an open transaction is valid.
+	// `end` is the high watermark rather than the last stable offset, because a position after an open transaction is valid.
 	end place
 	// epochEnd is the offset at which the leader epoch before a position ends, or -1 if that is unknown.
 	epochEnd int64
 }
 
-// place is an offset with its leader epoch, which is -1 if unknown.
+// `place` is an offset with its leader epoch, which is -1 if unknown.
 type place struct {
 	offset int64
 	epoch  int32
@@ -35,7 +35,7 @@ type gap struct {
 // noGap means that the position exists in the log.
 const noGap source.Gap = "none"
 
-// gap compares a position with the log. DESIGN.md has a table of the cases.
+// `gap` compares a split's position with the partition's log and classifies any mismatch. DESIGN.md has a table of the cases.
 func (l *partitionLog) gap(sp source.Split) (kind source.Gap, first int64) {
 	was, at := sp.Origin, sp.StartOffset
 	ids := was.TopicID != source.Origin{}.TopicID && l.origin.TopicID != source.Origin{}.TopicID
@@ -64,7 +64,7 @@ func (l *partitionLog) gap(sp source.Split) (kind source.Gap, first int64) {
 	return noGap, 0
 }
 
-// known returns the origin of the log's offsets. Fields that are currently unknown keep their earlier values.
+// `known` returns the origin of the log's offsets. Fields that are currently unknown keep their earlier values.
 func (l *partitionLog) known(was source.Origin) source.Origin {
 	now := l.origin
 	if now.TopicID == (source.Origin{}).TopicID {
@@ -76,7 +76,7 @@ func (l *partitionLog) known(was source.Origin) source.Origin {
 	return now
 }
 
-// logs fetches the state of the splits' partitions. It sends each request once to each leader, however many splits there are.
+// `logs` fetches the state of the splits' partitions. It sends each request once to each leader, however many splits there are.
 func (c *client) logs(ctx context.Context, splits []source.Split) (map[TopicPartition]*partitionLog, error) {
 	if len(splits) == 0 {
 		return nil, nil
@@ -178,7 +178,8 @@ func (s *Source) stopsAt(sp source.Split) bool {
 // mostNamed is the maximum number of partitions for which skipped records are logged.
 const mostNamed = 20
 
-// pass moves each split with a gap to the offset at which reading can continue. A user has accepted the gaps.
+// `pass` moves each split that has a gap to the offset at which reading can continue. It is called only after a user has accepted
+// the gaps.
 func (c *client) pass(splits []source.Split, gaps []gap, logs map[TopicPartition]*partitionLog) {
 	for i, g := range gaps {
 		sp := &splits[g.split]

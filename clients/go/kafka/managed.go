@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// prepare creates the topic if the job manages it, and checks that it is suitable as a topic between two parts of a job.
+// prepare creates the topic if the job manages it, and checks that the topic is suitable for connecting two parts of a job.
 func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOptions) error {
 	log := options.Logger
 	c, err := s.newClient(log)
@@ -128,7 +128,7 @@ type notedPositions struct {
 // noteSteps is how many positions are remembered.
 const noteSteps = 16
 
-// note records the positions of a completed checkpoint. It returns the positions before which records may be deleted, or nil if
+// `note` stores the positions of a completed checkpoint. It returns the positions before which records may be deleted, or nil if
 // there is nothing new to delete.
 func (r *readRecords) note(now time.Time, positions []source.Position) (before []source.Position) {
 	r.mu.Lock()
@@ -153,8 +153,8 @@ func (r *topicReader) warnNotCreated() {
 		"If the name is right, limit the topic's size with retention.ms, and delete the topic when the job is gone", r.source.topic.name))
 }
 
-// delete deletes the records before the given positions, if those belong to the topic that the job created. If the deletion fails,
-// the next call covers it.
+// delete deletes the records before the given positions, if the positions belong to the topic that the job created. If the deletion
+// fails, the next call deletes those records too.
 func (r *topicReader) delete(splits []source.Split, before []source.Position, created [][]byte) {
 	ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
 	defer cancel()

@@ -55,7 +55,7 @@ func Earliest() OffsetsInitializer { return OffsetsInitializer{mode: modeEarlies
 // last readable record.
 func Latest() OffsetsInitializer { return OffsetsInitializer{mode: modeLatest} }
 
-// CommittedOffsets selects the offsets that the consumer group (group.id) has committed. The strategy reset applies to partitions
+// CommittedOffsets selects the offsets that the consumer group (group.id) has committed. The `reset` strategy applies to partitions
 // without a committed offset; with [ResetNone], such a partition ends the job.
 func CommittedOffsets(reset OffsetResetStrategy) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeCommitted, reset: reset}
@@ -93,7 +93,7 @@ func (o OffsetsInitializer) check(as string, hasGroup bool) error {
 	return nil
 }
 
-// show adds the properties that describe the initializer in a job's specification, under the names that Flink's connector uses.
+// `show` adds properties that describe the initializer to a job's specification. It uses the property names of Flink's connector.
 func (o OffsetsInitializer) show(into map[string]string, prefix string) {
 	into[prefix+".mode"] = string(o.mode)
 	switch o.mode {

@@ -14,14 +14,15 @@ import (
 //
 // The program deserializes the records in a separate operator, UID-records, which starts a new chain. Such a source therefore
 // cannot be followed by KeyByCoPartitioned. A timestamp assigner must directly follow the source, and each record is then
-// deserialized and assigned twice.
+// deserialized and timestamped twice.
 func (s *Source) OnNodes() *Source {
 	c := *s
 	c.onNodes = true
 	return &c
 }
 
-// ForNodes returns the description of the source for the nodes, or nil if the program reads it. holdfast.FromSource calls it.
+// ForNodes returns the source description that is sent to the nodes, or nil if the program reads the source itself.
+// holdfast.FromSource calls this method.
 func (s *Source) ForNodes() *simplev1.KafkaSource {
 	if !s.onNodes {
 		return nil

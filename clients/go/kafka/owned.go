@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// owned lists the properties of librdkafka's consumer that the source sets itself, each with its value and the reason. A program
-// may set them, but only to those values.
+// `owned` lists the librdkafka consumer properties that the source sets itself, each with its value and the reason. A program may
+// set these properties, but only to the same values.
 var owned = map[string]struct{ value, why string }{
 	"enable.auto.commit":            {"false", "positions belong to checkpoints"},
 	"auto.commit.enable":            {"false", "positions belong to checkpoints"},

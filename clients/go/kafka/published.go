@@ -47,7 +47,7 @@ func isReference(value string) bool {
 	return strings.Contains(value, "${env:") || strings.Contains(value, "${file:")
 }
 
-// twice returns the first name that occurs twice.
+// `twice` returns the first duplicated name.
 func twice(names []string) (string, bool) {
 	seen := map[string]bool{}
 	for _, name := range names {

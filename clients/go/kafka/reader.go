@@ -71,7 +71,7 @@ func (r *reader) assign(splits []source.Split) error {
 	return nil
 }
 
-// assigned returns the splits; the slice is only appended to.
+// `assigned` returns the reader's splits. The slice is only appended to.
 func (r *reader) assigned() []source.Split {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -140,7 +140,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, max int) error {
 	return nil
 }
 
-// failed classifies an error of the input. It returns nil if the engine recovers from the error by itself.
+// `failed` classifies an error from the input. It returns nil if the engine recovers from the error by itself.
 func (r *reader) failed(ctx context.Context, err error) error {
 	var cut *fetch.TruncatedError
 	var of *fetch.PartitionError
@@ -169,8 +169,8 @@ func (r *reader) failed(ctx context.Context, err error) error {
 // compareEvery is how often a reader checks for a partition that it expects, but that the topic does not have yet.
 const compareEvery = 5 * time.Second
 
-// compare checks whether the partitions are still the ones that the reader started with, and returns an error if they are not. If
-// they are, it returns the given cause.
+// `compare` checks whether the partitions are still the ones that the reader started with. If they are, it returns `cause`,
+// wrapped. Otherwise it returns an error that describes the change.
 func (r *reader) compare(ctx context.Context, cause error) error {
 	now := slices.Clone(r.splits)
 	for i, p := range r.Positions(nil) {
@@ -190,7 +190,7 @@ func (r *reader) compare(ctx context.Context, cause error) error {
 	return fmt.Errorf("read %s: %w", r.client.source.name(), cause)
 }
 
-// gone returns the error, with advice, for a topic that has disappeared.
+// `gone` returns the error, with advice, for a topic that has disappeared.
 func (r *reader) gone(err error) error {
 	var gone *notFoundError
 	if !errors.As(err, &gone) {

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// prepare resolves the splits that have no start offset, and checks the others against the partitions' logs. For those others, a
-// gap is an error unless a user has accepted it. Splits that have reached their stop offset are not checked, because nothing more
-// is read from them.
+// prepare resolves the splits that have no start offset, and checks the others against the partitions' logs. For a split with a
+// start offset, a gap is an error unless a user has accepted it. Splits that have reached their stop offset are not checked,
+// because nothing more is read from them.
 func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap bool, resolve func(context.Context, []source.Split, map[TopicPartition]*partitionLog) error) error {
 	reads := func(sp source.Split) bool { return !sp.Resolved || !atStop(sp, sp.StartOffset) }
 	logs, err := c.logs(ctx, where(splits, reads))
@@ -40,7 +40,7 @@ func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap b
 	return nil
 }
 
-// The function where returns the splits for which the given condition is true.
+// `where` returns the splits for which `holds` returns true.
 func where(splits []source.Split, holds func(source.Split) bool) []source.Split {
 	return slices.DeleteFunc(slices.Clone(splits), func(sp source.Split) bool { return !holds(sp) })
 }
@@ -95,8 +95,8 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 	return c.startAtEnd(ctx, atEnd, logs, o.mode == modeCommitted)
 }
 
-// startAtEnd starts splits after their last readable record. If the flag report is set, it logs the skipped records, because the
-// user may not expect that.
+// startAtEnd starts splits after their last readable record. If `report` is set, it logs the skipped records, because the user may
+// not expect records to be skipped.
 func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs map[TopicPartition]*partitionLog, report bool) error {
 	var there []source.Split
 	for _, sp := range splits {
@@ -139,8 +139,8 @@ func (c *client) reportSkipped(records map[string]int64) {
 	}
 }
 
-// startNew starts the splits that are not among the known ones at their first available offset, so that records written before
-// their discovery are read too.
+// startNew starts the splits that are not in `known` at their first available offset, so that records written before their
+// discovery are read too.
 func (c *client) startNew(ctx context.Context, splits, known []source.Split) error {
 	have := map[TopicPartition]bool{}
 	for _, sp := range known {
@@ -194,7 +194,7 @@ func (c *client) stop(ctx context.Context, splits []source.Split) error {
 	return nil
 }
 
-// asked fetches the offsets that cannot be derived from the bounds of a partition.
+// `asked` fetches the offsets that cannot be derived from the bounds of a partition.
 func (c *client) asked(ctx context.Context, splits []source.Split, o OffsetsInitializer) (map[TopicPartition]int64, error) {
 	switch o.mode {
 	case modeCommitted:

@@ -23,8 +23,8 @@ type Sink struct {
 	token      TokenFunc  // nil if the properties say where tokens come from
 }
 
-// NewSink returns a sink that writes to topic, unless a record names another topic. The default guarantee is sink.None, as in
-// Flink. Execute reports invalid properties.
+// NewSink returns a sink that writes to the given topic, unless a record names another topic. The default guarantee is sink.None,
+// as in Flink. Execute reports invalid properties.
 //
 // The properties are librdkafka's producer properties, whichever [Engine] is used. Two defaults follow Kafka's Java client
 // instead: enable.idempotence is true if acks allows it, so that retries neither reorder nor duplicate records, and partitioner is
@@ -37,15 +37,15 @@ func NewSink(topic string, properties Properties) *Sink {
 	return &Sink{topics: []string{topic}, properties: maps.Clone(properties), weak: new(sync.Once), sizes: &learnedSizes{by: map[string]int32{}}}
 }
 
-// WithDeliveryGuarantee returns the sink with another guarantee.
+// WithDeliveryGuarantee returns a copy of the sink with the given delivery guarantee.
 func (s *Sink) WithDeliveryGuarantee(g sink.DeliveryGuarantee) *Sink {
 	c := *s
 	c.guarantee = g
 	return &c
 }
 
-// WithTopics returns the sink with more topics that records may name. Only sink.ExactlyOnce requires this, because the nodes must
-// know the topics in advance.
+// WithTopics returns a copy of the sink whose records may also name the given topics. Only sink.ExactlyOnce requires this, because
+// the nodes must know the topics in advance.
 func (s *Sink) WithTopics(topics ...string) *Sink {
 	c := *s
 	c.topics = slices.Concat(s.topics, topics)
@@ -55,7 +55,7 @@ func (s *Sink) WithTopics(topics ...string) *Sink {
 // topic returns the default topic, for records that name none.
 func (s *Sink) topic() string { return s.topics[0] }
 
-// shownOfSink lists the properties that distinguish two jobs and contain no secrets.
+// shownOfSink lists the properties that tell one job from another and contain no secrets.
 var shownOfSink = []string{"bootstrap.servers", "compression.type", "partitioner"}
 
 // Spec implements sink.Sink.
@@ -106,8 +106,8 @@ func (s *Sink) Open(_ context.Context, options sink.OpenOptions) (sink.Writer, e
 // acksProperties lists the aliases of the property acks.
 var acksProperties = []string{"acks", "request.required.acks"}
 
-// asTold returns the sink with the settings that a job imposes. It uses the partitioner in the job's specification, and waits for
-// all replicas if confirmed records must never be lost.
+// asTold returns a copy of the sink with the settings that the job imposes. The copy uses the partitioner in the job's
+// specification, and waits for all replicas if confirmed records must never be lost.
 func (s *Sink) asTold(specified map[string]string) *Sink {
 	c := *s
 	c.properties = maps.Clone(s.properties)

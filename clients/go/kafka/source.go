@@ -30,19 +30,18 @@ type Source struct {
 	pattern    *regexp.Regexp
 	wrong      error // of the pattern
 	properties Properties
-	// The field starting is nil if the group's offsets and auto.offset.reset determine the start. The field stopping is nil if the
+	// `starting` is nil if the group's offsets and auto.offset.reset determine where reading starts. `stopping` is nil if the
 	// source is unbounded.
 	starting, stopping *OffsetsInitializer
 	token              TokenFunc // nil if the properties say where tokens come from
 	onNodes            bool
-	// format has the properties with which the nodes decode records.
+	// `format` holds the properties with which the nodes decode records.
 	format map[string]string
-	// The flag resets is set if the program has given auto.offset.reset. The flag table is set if a join takes the source as its
-	// table.
+	// `resets` is set if the program has specified auto.offset.reset. `table` is set if a join uses the source as its table.
 	resets, table bool
 }
 
-// shownOfSource lists the properties that distinguish two jobs and contain no secrets.
+// shownOfSource lists the properties that tell one job from another and contain no secrets.
 var shownOfSource = []string{"bootstrap.servers", "group.id", "auto.offset.reset", "isolation.level"}
 
 // ownProperties lists the properties that librdkafka does not know. The names of the discovery and commit properties come from
@@ -73,8 +72,8 @@ const defaultDiscovery = 30 * time.Second
 // NewSource returns a source that reads a topic. It starts at the group's committed offsets or, if there are none, where
 // auto.offset.reset says. isolation.level is read_committed by default. Execute reports invalid properties.
 //
-// A job without checkpoints commits no offsets, so every process that takes over starts from there again. In such a job, leave out
-// group.id unless the group has offsets to start from.
+// A job without checkpoints commits no offsets, so every process that takes over starts again from the same starting point. In such
+// a job, leave out group.id unless the group has offsets to start from.
 func NewSource(topic string, properties Properties) *Source {
 	return NewTopicsSource([]string{topic}, properties)
 }
@@ -107,7 +106,7 @@ func (s *Source) patternText() string {
 	return strings.TrimSuffix(strings.TrimPrefix(s.pattern.String(), "^(?:"), ")$")
 }
 
-// name describes the source's topics for messages.
+// `name` describes the source's topics for use in messages.
 func (s *Source) name() string {
 	if s.pattern != nil {
 		return "topics like " + s.patternText()
@@ -162,8 +161,8 @@ func (s *Source) startingOffsets() (OffsetsInitializer, error) {
 	return CommittedOffsets(reset), err
 }
 
-// AsTable returns the source as the table of a join, which needs all rows: it starts at the earliest offsets, unless WithStartingOffsets or
-// auto.offset.reset names another place. TableJoin and TableJoinAsOf call it.
+// AsTable returns the source configured as the table of a join. A join needs all rows, so the source starts at the earliest
+// offsets, unless WithStartingOffsets or auto.offset.reset selects another starting point. TableJoin and TableJoinAsOf call it.
 func (s *Source) AsTable() source.Source {
 	c := *s
 	c.table = true
@@ -244,7 +243,7 @@ func (s *Source) spec() source.Spec {
 	return source.Spec{Connector: "kafka", Topics: s.topics, TopicPattern: s.patternText(), Properties: p}
 }
 
-// The method only returns a copy of the properties that is limited to the given names.
+// `only` returns a copy of the properties that contains only the given names.
 func (p Properties) only(names []string) map[string]string {
 	out := map[string]string{}
 	for _, name := range names {
@@ -255,7 +254,7 @@ func (p Properties) only(names []string) map[string]string {
 	return out
 }
 
-// reset returns the strategy that auto.offset.reset selects.
+// `reset` returns the strategy that auto.offset.reset selects.
 func (s *Source) reset() (OffsetResetStrategy, error) {
 	switch v := s.properties["auto.offset.reset"]; v {
 	case "latest", "largest", "end":

@@ -25,8 +25,8 @@ func (s *Source) WithOAuthBearerToken(token TokenFunc) *Source {
 	return &c
 }
 
-// WithOAuthBearerToken is like [Source.WithOAuthBearerToken]. It cannot serve an exactly-once sink, because the nodes write and
-// need properties for their tokens.
+// WithOAuthBearerToken is like [Source.WithOAuthBearerToken]. It does not work for an exactly-once sink, because the nodes do the
+// writing and get their tokens as the properties specify.
 func (s *Sink) WithOAuthBearerToken(token TokenFunc) *Sink {
 	c := *s
 	c.token = token

@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// Topic is a topic between two parts of a job: KeyedStream.Through writes it and reads it.
+// Topic is a Kafka topic that connects two parts of a job. KeyedStream.Through writes to the topic and reads from it.
 type Topic struct {
 	name       string
 	properties Properties
-	// published holds properties that override the topic's other properties when the nodes write.
+	// `published` holds properties that override the topic's other properties when the nodes write.
 	published Properties
 	managed   bool
-	// partitions and retention apply to a managed topic.
+	// `partitions` and `retention` apply only to a managed topic.
 	partitions int
 	retention  time.Duration
 }
@@ -45,8 +45,8 @@ func (t *Topic) WithPublisherProperties(p Properties) *Topic {
 // partitions; 0 means four for each subtask that reads it. Records are deleted an hour after they have been read (see
 // [Topic.WithRetention]).
 //
-// The cluster deletes the topic together with the job's state, unless the job runs at least once or one of its savepoints may need
-// the topic. If the topic existed before the job, neither the topic nor its records are ever deleted.
+// The cluster deletes the topic together with the job's state, unless the job runs in at-least-once mode or one of its savepoints
+// may need the topic. If the topic existed before the job, neither the topic nor its records are ever deleted.
 func (t *Topic) Managed(partitions int) *Topic {
 	c := *t
 	c.managed, c.partitions = true, partitions
@@ -67,7 +67,7 @@ const compression = "compression.type"
 // Name returns the name of the topic.
 func (t *Topic) Name() string { return t.name }
 
-// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once the function ended
+// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once the function `ended`
 // returns true, the source stops at the end of the topic.
 func (t *Topic) Source(parallelism func() int, ended func() bool) source.Source {
 	p := maps.Clone(t.properties)
@@ -110,7 +110,7 @@ type topicSource struct {
 	topic       *Topic
 	parallelism func() int
 	ended       func() bool
-	// created is the id that Kafka gave the topic when this process created it.
+	// `created` is the id that Kafka gave the topic when this process created it.
 	created atomic.Pointer[[16]byte]
 }
 
@@ -143,9 +143,9 @@ type topicReader struct {
 	source *topicSource
 	log    *slog.Logger
 	ends   map[TopicPartition]int64
-	// read is nil if the job does not manage the topic.
+	// `read` is nil if the job does not manage the topic.
 	read *readRecords
-	// created holds the ids of the topics that the job created. It is valid once the flag told is set.
+	// `created` holds the ids of the topics that the job created. It is valid once `told` is set.
 	created [][]byte
 	told    bool
 }

@@ -26,7 +26,7 @@ const (
 	usualQueueBytes   = 32 << 20
 )
 
-// writer writes for one attempt, with the producer of franz-go.
+// `writer` writes the records of one attempt, using franz-go's producer.
 type writer struct {
 	*engine.Generations // of batches
 	sink                *Sink
@@ -39,11 +39,11 @@ type writer struct {
 
 	waiting sync.Mutex
 	waits   kafkaconf.Queue
-	// The fields oldest and newest are the ends of the list of unconfirmed batches, in the order in which they were written.
+	// `oldest` and `newest` are the two ends of the list of unconfirmed batches. The list is in write order.
 	oldest, newest *pending
 }
 
-// pending is a batch whose records have not all been confirmed. It is reused.
+// `pending` is a batch whose records have not all been confirmed. It is reused.
 type pending struct {
 	w          *writer
 	raw        sink.Batch
@@ -134,7 +134,7 @@ func (w *writer) record(r *sink.Record) kgo.Record {
 	return out
 }
 
-// answered is the callback for each record. The calls are sequential.
+// `answered` is the callback for each record. The calls are sequential.
 func (p *pending) answered(r *kgo.Record, err error) {
 	w := p.w
 	if err != nil {
@@ -176,7 +176,7 @@ func (p *pending) farthest(r *kgo.Record) time.Time {
 	return worst
 }
 
-// wait appends a batch to the list of unconfirmed batches.
+// `wait` appends a batch to the list of unconfirmed batches.
 func (w *writer) wait(p *pending) {
 	w.waiting.Lock()
 	defer w.waiting.Unlock()
@@ -191,7 +191,7 @@ func (w *writer) wait(p *pending) {
 	w.newest = p
 }
 
-// settle removes a batch from the list of unconfirmed batches. The result room is true if that has made a full writer accept
+// settle removes a batch from the list of unconfirmed batches. The result `room` is true if the writer was full and can now accept
 // records again.
 func (w *writer) settle(p *pending) (room bool) {
 	w.waiting.Lock()
@@ -255,7 +255,7 @@ func (w *writer) Close() error {
 	return nil
 }
 
-// The hook connects logs brokers that cannot be reached, at most every 10 s.
+// `connects` is a hook that logs unreachable brokers, at most every 10 s.
 type connects struct {
 	sink *Sink
 	log  *slog.Logger
@@ -265,7 +265,7 @@ type connects struct {
 	mu   sync.Mutex
 	err  error // of the last connection
 	said time.Time
-	// refused tracks how long the login has been rejected.
+	// `refused` tracks how long the login has been rejected.
 	refused trouble
 }
 

@@ -1,5 +1,5 @@
-// Package postgres has the sink for PostgreSQL. The nodes connect to the database and write each row exactly once, so the program needs
-// no driver. A job with this sink takes a checkpoint every 10 seconds unless it sets an interval.
+// Package postgres provides the sink for PostgreSQL. The nodes connect to the database and write each row exactly once, so the
+// program needs no driver. A job with this sink takes a checkpoint every 10 seconds unless it sets an interval.
 package postgres
 
 import (
@@ -13,8 +13,8 @@ import (
 // Sink writes rows to a table. Its methods return changed copies.
 type Sink struct{ to connector.Sink }
 
-// NewSink returns a sink that inserts rows into an existing table. The URL has the form postgres://user@host:5432/database, without a
-// password. Serialize its values with holdfast.ToRow.
+// NewSink returns a sink that inserts rows into an existing table. The URL has the form postgres://user@host:5432/database, without
+// a password. Serialize the sink's values with holdfast.ToRow.
 func NewSink(url, table string) *Sink {
 	return &Sink{*connector.NewSink("postgres", table, connector.Properties{"url": url})}
 }
@@ -22,14 +22,14 @@ func NewSink(url, table string) *Sink {
 // With sets any property, such as "time-zone".
 func (s *Sink) With(property, value string) *Sink { return &Sink{*s.to.With(property, value)} }
 
-// WithKey makes the sink upsert by columns that have a unique index. A record with a nil value deletes the row that its key names:
-// see holdfast.ToDelete.
+// WithKey makes the sink upsert rows by the given columns, which must have a unique index. A record with a nil value deletes the
+// row with the record's key: see holdfast.ToDelete.
 func (s *Sink) WithKey(columns ...string) *Sink { return s.With("key", strings.Join(columns, ",")) }
 
-// WithChangelog makes a sink with a key take values of the type holdfast.Change, and upsert or delete for each.
+// WithChangelog makes the sink accept holdfast.Change values, and upsert or delete a row for each change. The sink must have a key.
 func (s *Sink) WithChangelog() *Sink { return s.With("changelog", "true") }
 
-// WithPassword names a secret of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}.
+// WithPassword sets the password, as a reference to a secret stored on the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}.
 func (s *Sink) WithPassword(reference string) *Sink { return s.With("password", reference) }
 
 // Spec implements sink.Sink.

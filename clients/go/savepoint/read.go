@@ -33,7 +33,7 @@ type Savepoint struct {
 	description *holdfastv1.SnapshotDescription
 }
 
-// Open opens the savepoint in the directory path. It finds a node as holdfast.GetExecutionEnvironment does. The caller must close
+// Open opens the savepoint in the directory `path`. It finds a node as holdfast.GetExecutionEnvironment does. The caller must close
 // the Savepoint.
 func Open(ctx context.Context, path string, options ...holdfast.Option) (*Savepoint, error) {
 	conn, err := holdfast.Connect(ctx, options...)
@@ -57,7 +57,7 @@ func urlOf(path string) string {
 	return path
 }
 
-// refused converts a node's error into a holdfast.StatusError.
+// `refused` converts a node's error into a holdfast.StatusError.
 func refused(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
@@ -236,8 +236,7 @@ func (s *Savepoint) modeOf(operator, name string) holdfastv1.OperatorStateMode {
 	return holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE
 }
 
-// The function each reads the entries of a keyed state until the function take returns false or an error. It passes any error to
-// the function failed.
+// `each` passes the entries of a keyed state to `take`, until `take` returns false or an error. Any error is passed to `failed`.
 func each(ctx context.Context, s *Savepoint, operator string, d *holdfastv1.StateDescriptor, take func(*holdfastv1.StateEntry) (bool, error), failed func(error)) {
 	request := &holdfastv1.ReadSnapshotRequest{Path: s.path, OperatorUid: operator, StateName: d.GetName(), InParts: true, Declared: d}
 	s.read(ctx, request, take, func(err error) { failed(fmt.Errorf("state %q of operator %q: %w", d.GetName(), operator, err)) })
@@ -267,7 +266,7 @@ func (s *Savepoint) read(ctx context.Context, request *holdfastv1.ReadSnapshotRe
 	}
 }
 
-// keys encodes and decodes the keys of a stream.
+// `keys` encodes and decodes the keys of a stream.
 type keys[K any] struct {
 	encode func(dst []byte, key K) []byte
 	decode func(b []byte) (K, error)

@@ -171,7 +171,7 @@ func (w *Writer[K, T]) PutEntry(e Entry[K, T]) error {
 	return w.add(w.keys.encode(nil, e.Key), stamped(w.state.Descriptor, e.Updated, value), e.Partition, isList)
 }
 
-// stamped prefixes a value with its time if the state has a TTL.
+// `stamped` prefixes a value with the timestamp `at` if the state has a TTL.
 func stamped(d *holdfastv1.StateDescriptor, at time.Time, value []byte) []byte {
 	if d.GetTtl() == nil {
 		return value
@@ -206,7 +206,7 @@ func WriteMap[K, MK holdfast.Key, V any](to *Draft, operator string, d holdfast.
 	return w, nil
 }
 
-// Put sets the value for mapKey in the map of key.
+// Put sets the value for mapKey in the map that belongs to `key`.
 func (w *MapWriter[K, MK, V]) Put(key K, mapKey MK, value V) error {
 	return w.PutEntry(MapEntry[K, MK, V]{Key: key, MapKey: mapKey, Value: value})
 }
@@ -226,7 +226,7 @@ func WriteOperatorList[T any](to *Draft, operator string, d holdfast.OperatorLis
 	return writeList(to, operator, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE, values)
 }
 
-// WriteUnionList writes a state for holdfast.GetUnionListState. Every subtask gets all its elements.
+// WriteUnionList writes a state for holdfast.GetUnionListState. Every subtask gets all the elements.
 func WriteUnionList[T any](to *Draft, operator string, d holdfast.OperatorListStateDescriptor[T], values ...T) error {
 	return writeList(to, operator, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, values)
 }
@@ -270,7 +270,7 @@ func (b *batch) begin(to *Draft, operator, name string) {
 	to.flush = append(to.flush, b.send)
 }
 
-// add adds an entry. If the flag join is set, the entry may be merged with the previous entry of the same key.
+// add adds an entry. If the flag `join` is set, the entry may be merged with the previous entry of the same key.
 func (b *batch) add(key, value []byte, partition uint32, join bool) error {
 	b.size += len(key) + len(value)
 	if n := len(b.entries); join && n > 0 && bytes.Equal(b.entries[n-1].Key, key) && b.entries[n-1].KeyGroup == partition {

@@ -46,7 +46,8 @@ type Spec struct {
 	// Topics are Kafka topics, or paths. With ExactlyOnce, records may name only these topics, and the first is the default.
 	Topics    []string
 	Guarantee DeliveryGuarantee
-	// Properties are for display and for telling two jobs apart. With ExactlyOnce they configure the producer on the node.
+	// Properties are for display and for telling two jobs apart. With ExactlyOnce the properties configure the producer on the
+	// node.
 	Properties map[string]string
 	// Managed reports that the topics exist only for this job. With ExactlyOnce, the cluster deletes the topics that the job has
 	// created when it deletes the job's state.
@@ -75,12 +76,12 @@ type OpenOptions struct {
 	Properties map[string]string
 }
 
-// Writer writes the records of one attempt. One goroutine calls its methods, and all except Close must return immediately.
+// Writer writes the records of one attempt. One goroutine calls its methods, and all methods except Close must return immediately.
 type Writer interface {
 	// Write accepts all records of a batch, even if the writer is full. It must not keep the batch after returning.
 	Write(Batch) error
-	// Mark ends the current generation, which has the records written since the previous Mark, and returns its number. Numbers start
-	// at 1.
+	// Mark ends the current generation, which consists of the records written since the previous Mark, and returns its number.
+	// Numbers start at 1.
 	Mark() uint64
 	// Safe returns the highest generation up to which all records are stored durably, or 0 if there is none.
 	//

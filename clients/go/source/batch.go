@@ -7,14 +7,14 @@ import "slices"
 type Batch struct {
 	data []byte
 	rows []Row
-	// headed lists the rows whose headers follow their values in data, in Kafka's encoding. Headers are decoded only on demand.
+	// `headed` lists the rows whose headers follow their values in `data`, in Kafka's encoding. Headers are decoded only on demand.
 	headed []rowSpan
-	// unreadable has the errors of the rows that AppendUnreadable has added.
+	// `unreadable` holds the error for each row that AppendUnreadable has added.
 	unreadable map[int]error
 	file       File
 }
 
-// rowSpan is the rows [from, to).
+// rowSpan is the range of rows [from, to).
 type rowSpan struct{ from, to int }
 
 // Row describes a record whose key and value are ranges in a shared buffer.
@@ -61,7 +61,7 @@ func (b *Batch) Append(e Entry) {
 	b.rows = append(b.rows, r)
 }
 
-// head notes that the n rows starting at the given index have headers after their values.
+// `head` records that the n rows starting at index `from` have headers after their values.
 func (b *Batch) head(from, n int) {
 	if last := len(b.headed) - 1; last >= 0 && b.headed[last].to == from {
 		b.headed[last].to += n
@@ -79,15 +79,15 @@ func (b *Batch) put(p []byte) (from, to int32) {
 	return from, int32(len(b.data))
 }
 
-// AppendRecords is like [Batch.AppendRows] for Kafka records, whose headers follow their value in data, encoded as in a record
+// AppendRecords is like [Batch.AppendRows] for Kafka records, whose headers follow their value in `data`, encoded as in a record
 // batch of format v2.
 func (b *Batch) AppendRecords(data []byte, rows []Row) {
 	b.head(len(b.rows), len(rows))
 	b.AppendRows(data, rows)
 }
 
-// AppendRows adds records whose keys and values are ranges in data. It copies rows and all of data. Offsets must increase within
-// each split.
+// AppendRows adds records whose keys and values are ranges in `data`. It copies `rows` and all of `data`. Offsets must increase
+// within each split.
 func (b *Batch) AppendRows(data []byte, rows []Row) {
 	by, n := int32(len(b.data)), len(b.rows)
 	b.data = append(b.data, data...)
@@ -138,7 +138,7 @@ func (b *Batch) delete(gone []int) {
 // Len returns the number of records.
 func (b *Batch) Len() int { return len(b.rows) }
 
-// Bytes returns the size of the keys and values.
+// Bytes returns the total size of the keys and values, in bytes.
 func (b *Batch) Bytes() int { return len(b.data) }
 
 // Reset empties the batch and keeps its memory.
@@ -188,7 +188,7 @@ type Record struct {
 	Partition uint32
 	row       int32 // in batch
 	Offset    int64
-	// TimestampMillis is in ms since 1970, 0 if there is none.
+	// TimestampMillis is the record's timestamp in ms since 1970, or 0 if the record has none.
 	TimestampMillis int64
 	// Key and Value are nil if they are null. They are valid until the downstream functions have processed the record; copy any bytes
 	// that you keep for longer.

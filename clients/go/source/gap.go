@@ -13,8 +13,8 @@ const (
 	GapOtherCluster Gap = "other_cluster" // it is another cluster
 )
 
-// OffsetOutOfRangeError reports that reading cannot continue at an offset, because the source no longer has it, does not have it
-// yet, or has different records there.
+// OffsetOutOfRangeError reports that reading cannot continue at an offset, because the offset no longer exists, does not exist yet,
+// or now holds different records.
 type OffsetOutOfRangeError struct {
 	Topic     string
 	Partition uint32
@@ -23,7 +23,7 @@ type OffsetOutOfRangeError struct {
 	// First is where reading can continue, usually the first offset that the source still has.
 	First int64
 	Gap   Gap
-	// Others is how many more splits of the reader have a gap.
+	// Others is the number of the reader's other splits that also have a gap.
 	Others int
 }
 

@@ -12,8 +12,8 @@ type Header struct {
 	Value []byte
 }
 
-// Headers returns the record's headers in order; several may have the same key. Each call decodes them again. Their values are
-// valid as long as the record's Value.
+// Headers returns the record's headers in order; several may have the same key. Each call decodes them again. The header values
+// remain valid for as long as the record's Value does.
 func (r Record) Headers() []Header {
 	var all []Header
 	for d := r.headers(); d.next(); {
@@ -23,7 +23,7 @@ func (r Record) Headers() []Header {
 }
 
 // Header returns the value of the last header with the given key, like Kafka's lastHeader. It returns nil if there is no such
-// header or its value is null. The bytes are valid as long as the record's Value.
+// header or its value is null. The bytes remain valid for as long as the record's Value does.
 func (r Record) Header(key string) (value []byte) {
 	for d := r.headers(); d.next(); {
 		if string(d.key) == key {

@@ -89,15 +89,15 @@ type Source interface {
 	//
 	// # Errors
 	//
-	// It returns an *OffsetOutOfRangeError if a start offset does not exist, and ErrSourceNotFound if the source does not. It may
-	// return other errors too.
+	// It returns an *OffsetOutOfRangeError if a start offset does not exist, and ErrSourceNotFound if the source does not exist. It
+	// may return other errors too.
 	Open(ctx context.Context, options OpenOptions) (Reader, error)
 }
 
 // Mover is a [Source] whose positions can be changed with `holdfast seek` while the job keeps its state.
 type Mover interface {
 	// FindOffsets lists the splits to move, each with its start offset at the destination. If Destination.Offsets is set, only the
-	// splits that it names are moved.
+	// splits listed there are moved.
 	//
 	// # Errors
 	//
@@ -108,15 +108,15 @@ type Mover interface {
 // Destination says where a source continues after `holdfast seek`. One of Earliest, Latest, Time and Offsets is set.
 type Destination struct {
 	Earliest, Latest bool
-	// Time selects the first record whose timestamp is at or after it.
+	// Time selects the first record whose timestamp is at or after this time.
 	Time time.Time
 	// Offsets are splits with their start offsets.
 	Offsets []Split
 	Logger  *slog.Logger
 }
 
-// KeyHasher is a [Source] whose producers choose a record's partition by a hash of its key by default. Jobs with
-// KeyByCoPartitioned use the hashes to detect keys that are in the wrong partition.
+// KeyHasher is a [Source] whose producers, by default, choose a record's partition by hashing its key. Jobs with KeyByCoPartitioned
+// use the hashes to detect keys that are in the wrong partition.
 type KeyHasher interface {
 	// KeyHashes returns the hashes that producers commonly use.
 	KeyHashes() []KeyHash
@@ -134,7 +134,8 @@ type KeyHash struct {
 type DiscoverOptions struct {
 	// ResolveOffsets asks for start offsets as numbers.
 	ResolveOffsets bool
-	// Known are the splits that already have positions. They must be listed too, but need no start offset.
+	// Known lists the splits that already have positions. DiscoverSplits must return these splits too, but need not set their start
+	// offsets.
 	Known []Split
 	// If NewAtFirstOffset is set, splits that are not in Known start at their first offset, regardless of the source's configured
 	// start.
@@ -160,23 +161,23 @@ type OpenOptions struct {
 	// reading can continue, instead of causing an *OffsetOutOfRangeError.
 	AcceptGap bool
 	Logger    *slog.Logger
-	// InOrder reports that the order of all records matters, because they are the rows of a table. A source whose splits divide one sequence,
-	// such as files, should read all of it in the split with the partition 0.
+	// InOrder reports that the order of all records matters, because they are the rows of a table. A source whose splits divide one
+	// sequence, such as files, should read the whole sequence in the split whose partition is 0.
 	InOrder bool
 	// JobID, Subtask, Parallelism and Attempt say where the reader runs.
 	JobID                string
 	Subtask, Parallelism int
 	Attempt              uint64
-	// State has the elements of all readers of a [Stateful] source in the restored checkpoint. StateBytes is the limit on all operator
-	// state of the subtask, of which the reader's state is a part.
+	// State holds the state elements that all readers of a [Stateful] source stored in the restored checkpoint. StateBytes is the
+	// size limit on the subtask's total operator state, which includes the reader's state.
 	State      [][]byte
 	StateBytes int
 	// Notice logs a warning, and keeps the first one of each kind for `holdfast describe`. Call it only in Poll. It is nil outside a job.
 	Notice func(kind, text string)
 }
 
-// Reader reads some splits of a source. Poll, Positions and Close are called
-// by one goroutine; CommitForDisplay may be called by another one meanwhile.
+// Reader reads some splits of a source. Poll, Positions and Close are called by one goroutine; CommitForDisplay may be called
+// concurrently by another goroutine.
 type Reader interface {
 	// Poll appends at most `max` records to b. It returns as soon as it has any records, and otherwise after at most 100 ms or when
 	// ctx ends. io.EOF, with or without records, means that a bounded source has reached its end.
@@ -185,8 +186,8 @@ type Reader interface {
 	// offset + 1, and may be more if offsets have gaps.
 	Positions(dst []Position) []Position
 	// CommitForDisplay publishes the positions of a completed checkpoint for monitoring, for example as the offsets of a Kafka
-	// consumer group. Positions are in the order of the splits; splits added after the checkpoint have none. It must return
-	// immediately. Failures do not matter, because a running job never reads these positions back.
+	// consumer group. Positions are in the order of the splits; splits added after the checkpoint have none. CommitForDisplay must
+	// return immediately. Failures do not matter, because a running job never reads these positions back.
 	CommitForDisplay(positions []Position)
 	Close() error
 }
@@ -194,8 +195,9 @@ type Reader interface {
 // SplitAdder is a [Reader] that can take more splits while it reads. With other readers, the attempt restarts when it gets new
 // splits.
 type SplitAdder interface {
-	// AddSplits starts reading the given splits at their start offsets, or at their first offset if they are not Resolved. They follow
-	// the existing splits, both in Positions and in the split indexes of records. It is called by the goroutine that calls Poll.
+	// AddSplits starts reading the given splits at their start offsets, or at their first offset if they are not Resolved. The new
+	// splits follow the existing ones, both in Positions and in the split indexes of records. AddSplits is called by the goroutine
+	// that calls Poll.
 	//
 	// # Errors
 	//
@@ -217,21 +219,20 @@ type HighWatermarker interface {
 	HighWatermarks(dst []int64) []int64
 }
 
-// EndWatcher is a [Reader] whose knowledge of where its splits end can become stale. Event time advances without a split only
-// while the split is known to have no unread records. Without this interface, the ends from [HighWatermarker] are trusted
-// regardless of their age.
+// EndWatcher is a [Reader] whose knowledge of where its splits end can become stale. Event time can advance without waiting for a
+// split only while that split is known to have no unread records. Without this interface, the ends from [HighWatermarker] are
+// trusted regardless of their age.
 type EndWatcher interface {
 	// RecentEnds is like HighWatermarks, but appends -1 for a split whose end was not confirmed in the last few seconds, or may
-	// have been confirmed before the time in the parameter since. It is called about ten times a second, and only in jobs with
-	// event time.
+	// have been confirmed before `since`. RecentEnds is called about ten times a second, and only in jobs with event time.
 	RecentEnds(dst []int64, since time.Time) []int64
 }
 
 // GrowthWatcher is a [Reader] that notices new splits of its source sooner than the next discovery would. Event time then waits for a
 // discovery, so that the first records of those splits are not late.
 type GrowthWatcher interface {
-	// SplitsAdded reports whether the source has got more splits since the last call. It must not make network calls, and may be called
-	// concurrently with Poll.
+	// SplitsAdded reports whether the source has gained splits since the last call. It must not make network calls, and may be
+	// called concurrently with Poll.
 	SplitsAdded() bool
 }
 

@@ -11,8 +11,8 @@ import "errors"
 // Most programs should implement holdfast.CursorSource instead, which is built on this interface.
 type Stateful interface {
 	Source
-	// HoldsTime reports whether event time must wait for the end of the source, because its records have no order. With a [Lister] it
-	// waits only for the end of each listing.
+	// HoldsTime reports whether event time must wait for the end of the source, because its records have no order. With a [Lister],
+	// event time waits only for the end of each listing.
 	HoldsTime() bool
 }
 
@@ -24,7 +24,7 @@ type StatefulReader interface {
 	State() [][]byte
 }
 
-// Lister is a [StatefulReader] that finds its input by listing it again and again, as in a watched directory.
+// Lister is a [StatefulReader] that finds its input by listing it repeatedly, as in a watched directory.
 type Lister interface {
 	// Listing returns the state of the newest listing after the last Poll.
 	Listing() Listing
@@ -32,7 +32,7 @@ type Lister interface {
 
 // Listing describes the progress of a [Lister].
 type Listing struct {
-	// Read is set if the reader has returned all of its records from this listing.
+	// Read is true if the reader has returned all of its records from this listing.
 	Read bool
 	// Vacant is set if the source has input, but none of it belongs to this reader.
 	Vacant bool
@@ -41,15 +41,15 @@ type Listing struct {
 // ErrStateTooLarge reports that the state of a reader would exceed OpenOptions.StateBytes. It suspends the job.
 var ErrStateTooLarge = errors.New("the state of the source is too large")
 
-// UnreadableError reports input that a source cannot turn into a record, such as a line that does not parse. As the error of
-// Poll, it suspends the job.
+// UnreadableError reports input that a source cannot turn into a record, such as a line that does not parse. If Poll returns this
+// error, the job is suspended.
 type UnreadableError struct{ Reason string }
 
 // Error implements error.
 func (e *UnreadableError) Error() string { return e.Reason }
 
-// AppendUnreadable adds input that cannot be turned into a record; the entry has that input as its value. The job treats it as a
-// record on which the source has failed.
+// AppendUnreadable adds input that cannot be turned into a record. The entry's value is the raw input. The job treats the entry as
+// a record on which the source has failed.
 func (b *Batch) AppendUnreadable(e Entry, why error) {
 	if b.unreadable == nil {
 		b.unreadable = map[int]error{}
@@ -72,7 +72,7 @@ func (b *Batch) Unreadable(i int) error {
 // File names the file from which the records of a batch come.
 type File struct {
 	URL string
-	// Rows is set if the offsets of the records count rows, and not lines.
+	// Rows is set if the offsets of the records count rows rather than lines.
 	Rows bool
 }
 

@@ -6,8 +6,8 @@
     words.key_by(str).flat_map(counter).print()
     env.execute("counter")
 
-The program is an ordinary process: it reads Kafka itself and talks to any node of the cluster, which keeps its state, makes
-checkpoints, and gives its work to another process when it dies.
+The program is an ordinary process. It reads Kafka itself and talks to any node of the cluster. The cluster keeps the program's
+state, takes checkpoints, and moves the work to another process if this one dies.
 """
 
 from pkgutil import extend_path

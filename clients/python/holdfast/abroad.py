@@ -1,4 +1,4 @@
-"""The encoding of values and keys for programs in other languages (docs/protocol.md, 14.9). It is the encoding of state."""
+"""The encoding of values and keys for programs in other languages (docs/protocol.md, 14.9). State uses the same encoding."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def _plain(value: Any) -> Any:
     """Converts a value that msgspec cannot encode as JSON."""
     if hasattr(value, "model_dump_json"):
         return msgspec.Raw(value.model_dump_json(by_alias=True).encode())
-    if hasattr(value, "tolist"):  # an array or a number of numpy
+    if hasattr(value, "tolist"):  # a numpy array or scalar
         return value.tolist()
     made = of_numpy(value)
     return made if made is not value else index(value)

@@ -45,8 +45,7 @@ class Accumulator:
         self.result = lambda held: aggregate.get_result(give(held))
 
     def column(self, values: list[Any]) -> list[Any] | None:
-        """Returns the part of each value that the aggregate uses. Raises TypeError unless all those parts are plain numbers or
-        None.
+        """Returns the part of each value that is aggregated. Raises TypeError unless all those parts are plain numbers or None.
         """
         if self.kind == "count":
             return None
@@ -56,7 +55,7 @@ class Accumulator:
         return [None if number is None else float(number) for number in numbers] if self.kind == "average" else numbers
 
     def add_rows(self, column: Any, rows: list[int], held: Any) -> Any:
-        """Adds some rows of a column one after the other, so that floats give the result that `add` gives."""
+        """Adds some rows of a column one at a time, so that floats give exactly the same result as with `add`."""
         if column is None:
             return (held or 0) + len(rows)
         numbers = [number for row in rows if (number := column[row]) is not None]
@@ -69,7 +68,7 @@ class Accumulator:
         return self.codec.hold(FOLDS[self.kind](numbers) if numbers else None)
 
     def of_nothing(self) -> Any:
-        """Returns the result of a window that has had no value since a new version of the program added the aggregate."""
+        """Returns the result for a window that has received no value since a new program version added this aggregate."""
         try:
             return self._aggregate.get_result(self._aggregate.create_accumulator())
         except Exception:  # for example a custom average
@@ -108,8 +107,8 @@ def _of_mean(stored: dict[str, Any]) -> tuple[float, int]:
 
 class Accumulators:
     """The aggregates of a window: either a single unnamed aggregate, or any number of named ones. Named accumulators are held as
-    a list in the program's order. They are stored as a JSON object by name and kind, so that a new version may reorder, add and
-    remove them."""
+    a list in the program's order. They are stored as a JSON object keyed by name and kind, so that a new program version may
+    reorder, add and remove aggregates."""
 
     def __init__(self, aggregates: Sequence[Any], type_: Any, names: Sequence[str]) -> None:
         self._parts, self._names = [Accumulator(aggregate, type_) for aggregate in aggregates], names
@@ -143,14 +142,14 @@ class Accumulators:
         return self.result(parts[0] if len(parts) == 1 else reduce(self.merge, parts))
 
     def shown(self, held: Any) -> Any:
-        """Returns an accumulator as the program knows it, for a dead letter."""
+        """Returns an accumulator in the form that the program uses, for inclusion in a dead letter."""
         if not self._names:
             return self._parts[0].codec.give(held)
         return {name: part.codec.give(one) for name, part, one in zip(self._names, self._parts, held) if one is not None}
 
     def of_former(self, held: Any) -> Any:
-        """Converts accumulators that earlier releases stored. Those stored aggregates by position, so this program's order
-        applies.
+        """Converts accumulators that earlier releases stored. Those releases stored aggregates by position, so this program's
+        order applies.
         """
         if not self._names:
             return held

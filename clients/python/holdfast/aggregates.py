@@ -86,7 +86,7 @@ class Average(_Selected):
 
 
 class Reduced(AggregateFunction):
-    """Combines all values with a function of two values."""
+    """Reduces all values to one with a two-argument function."""
 
     def __init__(self, function: Any) -> None:
         self.merge = getattr(function, "reduce", function)  # type: ignore[method-assign]

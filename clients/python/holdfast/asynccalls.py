@@ -124,7 +124,7 @@ def cached(*, ttl: Duration, size: int = 10_000) -> Callable[[F], F]:
         @cached(ttl=timedelta(minutes=5))
         async def find(customer): ...
 
-    Concurrent calls of a subtask with equal arguments share one request, and each gets a copy of the result. Errors are not
+    Within a subtask, concurrent calls with equal arguments share one request, and each gets a copy of the result. Errors are not
     kept. The cache belongs to the process, and is not state."""
     limits = _count("the size of a cache", size, 1), milliseconds("the ttl of a cache", ttl) / 1000
 
@@ -141,7 +141,7 @@ def cached(*, ttl: Duration, size: int = 10_000) -> Callable[[F], F]:
 
 
 class Waiter:
-    """Lets one thread call functions of the program that may be coroutine functions, always on the same event loop."""
+    """Lets one thread call user functions that may be coroutine functions. All calls use the same event loop."""
 
     def __init__(self) -> None:
         self._loop: asyncio.AbstractEventLoop | None = None

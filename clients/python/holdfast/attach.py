@@ -30,7 +30,7 @@ from .release import release
 from .task import Task
 
 ATTACH = "/holdfast.v1.JobService/Attach"
-EVERY = 2.0  # seconds between two requests for the generations that need the functions
+EVERY = 2.0  # seconds between requests that ask which generations need the functions
 
 log = logging.getLogger("holdfast")
 
@@ -112,7 +112,7 @@ class _Alone:
 
 
 class Attached:
-    """A job of another program, some of whose operators run in this one."""
+    """Another program's job, for which this program runs some operators."""
 
     def __init__(self, env: Any, name: str) -> None:
         self._env, self._name = env, name
@@ -127,11 +127,11 @@ class Attached:
         return self._operators.setdefault(uid, AttachedOperator(uid, takes, gives))
 
     def execute(self) -> None:
-        """Waits until the job has the operators, runs their functions, and returns when the job has FINISHED. New versions of
-        the job's program do not affect this program.
+        """Waits until the job declares the operators, runs their functions, and returns when the job has FINISHED. New versions
+        of the job's program do not affect this program.
 
-        Signals, `stop` of the environment and the errors are as for `StreamExecutionEnvironment.execute`. A StatusError is also
-        raised if the job declares an operator with other types."""
+        Signals, the environment's `stop` method and errors are handled as in `StreamExecutionEnvironment.execute`. A StatusError
+        is also raised if the job declares an operator with different types."""
         log_to_stderr()
         name = os.environ.get("HOLDFAST_JOB_NAME") or self._name
         if not self._operators:

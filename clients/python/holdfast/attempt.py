@@ -37,14 +37,14 @@ from .workingcopy import Entry, Missing, PartRequest, Request, Table, WorkingCop
 
 DIRTY_BYTES = 16 << 20  # the size of unsent changes at which processing pauses until some are sent
 DRAIN_SECONDS = 3.0
-REPORTS_FOR = 60.0  # minimum seconds for which an attempt reports each record
+REPORTS_FOR = 60.0  # the minimum time, in seconds, during which an attempt reports each record
 BETWEEN_RECORDS = (
     "barrier", "checkpoint_complete", "checkpoint_aborted", "add_splits", "stop", "slow", "full", "batch", "timers",
 )
 
 
 class Over(BaseException):
-    """The attempt was taken away. This is not an Exception, so that user code does not catch it."""
+    """The attempt was revoked. This is not an Exception, so that user code does not catch it."""
 
 
 class Stopped(Over):
@@ -55,7 +55,7 @@ class State(enum.Enum):
     """The phase of an attempt's life."""
 
     RUNNING = "running"
-    FINISHED = "finished"  # Finished was sent, and waits to be acknowledged
+    FINISHED = "finished"  # Finished was sent and has not been acknowledged yet
     FAILED = "failed"  # the user code is closed, and Failed waits for a stream
     TAKEN = "taken away"  # ended by the host, or by the end of the job
 
@@ -64,7 +64,7 @@ class State(enum.Enum):
 class Program:
     """The parts of the program that every attempt uses."""
 
-    sources: dict[str, Any]  # by the uids of their operators
+    sources: dict[str, Any]  # keyed by operator uid
     build: Callable[[Task, pb.Assign], None]  # connects the operators of a chain
     copy_bytes: int
     flush_delay: float  # s
@@ -177,7 +177,7 @@ class Attempt:
             self.checkpoints.tell_time, self.checkpoints.time_ended = self.time.tell, self.time.may_drain
 
     def progress(self) -> pb.SourceProgress:
-        """Returns how far the source has been read. The heartbeat thread calls it."""
+        """Returns how far the source has been read. Called by the heartbeat thread."""
         totals = self.task.totals.proto()
         return pb.SourceProgress(
             attempt=self.id, records=self._processed, lag=self.poller.lag(), failed_records=self.task.failed_records(),
@@ -221,7 +221,7 @@ class Attempt:
         self.slot.failed(self.id, report)
 
     def _drain(self) -> None:
-        """Waits a moment for the attempt's changes and output to become durable and visible (8.3)."""
+        """Waits briefly for the attempt's changes and output to become durable and visible (8.3)."""
         self.log.info("%s stops", self.name)
         until = time.monotonic() + DRAIN_SECONDS
         try:
@@ -316,7 +316,7 @@ class Attempt:
             raise batch.error
 
     def _take(self, records: list[Any], first: int, run_ends: list[int]) -> None:
-        """Processes a run of records, starting at an index of their batch."""
+        """Processes consecutive records, starting at the given index in their batch."""
         self._records = records
         if self.copy.co_partitioned:
             self.task.partitions = [record.partition() for record in records]
@@ -340,8 +340,8 @@ class Attempt:
             done = end
 
     def _reporting(self) -> bool:
-        """Reports whether each record must be announced to the host. That lasts until the attempt has completed a checkpoint and
-        has run for a while."""
+        """Reports whether each record must be announced to the host. Records are announced until the attempt has completed a
+        checkpoint and has run for a while."""
         self._reports = self._reports and not (self._covered and time.monotonic() - self._began >= REPORTS_FOR)
         return self._reports
 
@@ -377,7 +377,7 @@ class Attempt:
                 self._pause()
 
     def _pause(self, many: bool = False) -> None:
-        """Allows a cut between two records or two timers, or, with `many`, before a group of timers."""
+        """Allows a checkpoint cut between two records or two timers. With `many`, allows a cut before a group of timers."""
         if many:
             self.end_batch()
             if not self.poller.processing:
@@ -417,7 +417,7 @@ class Attempt:
         return self.task.published.full() or any(output.full() for output in self.task.outputs)
 
     def _waits_for(self) -> str:
-        """Classifies a wait between two records: for room for the output, for state (which counts as work), or for records."""
+        """Returns what the attempt is waiting for between two records: output space, state (which counts as work), or records."""
         if self.checkpoints.halted:
             return IDLE
         if self._full() or self._paused():
@@ -425,7 +425,9 @@ class Attempt:
         return BUSY if self.copy.dirty_bytes() >= DIRTY_BYTES else IDLE
 
     def end_batch(self) -> None:
-        """Makes the results of the records so far visible: at once with checkpoints, else once they are durable (5.8)."""
+        """Makes the results of the records so far visible: immediately in a job with checkpoints, and otherwise once they are
+        durable (5.8).
+        """
         if self.checkpoints.enabled:
             for output in self.task.outputs:
                 output.write(output.take())
@@ -576,7 +578,7 @@ class Attempt:
     def _flush_due(self) -> float | None:
         return None if self._dirty_since is None else max(self._dirty_since + self._flush_delay() - time.monotonic(), 0.0)
 
-    # Keys that are missing
+    # Fetching missing keys
 
     def _fetch(self, requests: Iterable[Request], wait: Callable[[], None]) -> None:
         """Requests the missing keys and waits for the answers."""
@@ -637,7 +639,7 @@ class Attempt:
             self._in_record(sleep)
 
     def _in_record(self, ask: Callable[[Callable[..., None]], None]) -> None:
-        """Waits in the middle of a record, and defers the messages that concern a cut between records."""
+        """Waits in the middle of a record, and defers the messages that require a cut between records."""
         if self.state is State.TAKEN:
             raise Over(self._taken_by)  # user code has caught the first Over
         put_off: list[Any] = []

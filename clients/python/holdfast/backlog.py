@@ -1,7 +1,7 @@
 """Puts the records of several partitions roughly into the order of their timestamps, while a source is behind.
 
-librdkafka delivers a megabyte from each partition in turn. In that order a join keeps tens of thousands of records in state only
-because their partners are in the next partition."""
+librdkafka delivers a megabyte from each partition in turn. With that order, a join would keep tens of thousands of records in
+state only because their partners are in the next partition."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from typing import Any, NamedTuple
 
 from .positions import Split
 
-PIECE = 128  # records of a partition that stay together
+PIECE = 128  # how many records of a partition stay together
 MOST_RECORDS, MOST_BYTES = 1 << 16, 16 << 20  # that are held back
-LONGEST_WAIT = 4 * MOST_RECORDS  # records that may overtake a piece, whatever its timestamp
+LONGEST_WAIT = 4 * MOST_RECORDS  # how many records may overtake a piece, whatever its timestamp
 
 
 class Piece(NamedTuple):
@@ -39,7 +39,9 @@ class Backlog:
         return self._records >= MOST_RECORDS or self._bytes >= MOST_BYTES
 
     def add(self, records: list[Any], run_ends: list[int]) -> None:
-        """Adds records in the order in which they were read, with the end index of each run from one split."""
+        """Adds records in the order in which they were read. The caller also passes the end index of each run of records from the
+        same split.
+        """
         for start, end in zip([0, *run_ends], run_ends):
             pieces = self._pieces.setdefault((records[start].topic(), records[start].partition()), deque())
             for i in range(start, end, PIECE):
@@ -49,7 +51,9 @@ class Backlog:
         self._records += len(records)
 
     def take(self, most: int) -> tuple[list[Any], list[int]]:
-        """Returns the earliest records, as many whole pieces as fit and at least one, and the ends of their runs."""
+        """Returns the earliest records and the end indexes of their runs. It returns as many whole pieces as fit, but at least
+        one.
+        """
         heads = [self._rank(split) for split in self._pieces]
         heapq.heapify(heads)
         records: list[Any] = []

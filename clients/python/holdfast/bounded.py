@@ -13,7 +13,7 @@ from ._proto import job_pb2 as job
 from .errors import StatusError, reason_name
 from .session import LOG_EVERY
 
-STUCK_AFTER = 5.0  # seconds that a sink's problem must last, since it may have just been fixed
+STUCK_AFTER = 5.0  # seconds that a sink's problem must persist, since it may have just been fixed
 KAFKA_PATIENCE = 10.0  # seconds without progress after which Kafka output is left to the nodes
 KAFKA = "", "kafka"
 
@@ -35,8 +35,8 @@ def _warn(found: job.JobDescription) -> None:
 
 
 def await_output(spec: job.JobSpec, describe: Callable[[int], job.JobDescription], sleep: Callable[[float], None]) -> None:
-    """Returns once the nodes have written the output of a finished job, and raises the problem of a sink that needs the user's
-    attention. `describe` gets the number of the try, and returns an empty description if no node answers."""
+    """Waits until the nodes have written the output of a finished job. Raises an error if a sink has a problem that needs the
+    user's attention. `describe` takes the number of the try, and returns an empty description if no node answers."""
     sinks = [operator.sink for operator in spec.operators]
     only_kafka = all(sink.connector in KAFKA for sink in sinks)
     if only_kafka and not any(sink.delivery_guarantee == job.DELIVERY_GUARANTEE_EXACTLY_ONCE for sink in sinks):

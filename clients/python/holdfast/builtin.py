@@ -1,4 +1,5 @@
-"""The common base of windows and joins. They are functions of the client, with state and timers like a program's functions."""
+"""The common base of windows and joins. The client implements them as functions with state and timers, just like user functions.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +76,7 @@ class Builtin(Function):
         return label if label is None or argument in self._operator.flow.provisional else label.unstamped()
 
     def _put_out(self, results: Iterable[Any], at: int) -> None:
-        """Emits the results of a function of the program, with a timestamp."""
+        """Emits the results of a user function with the given timestamp."""
         task = self._task
         before, task.at = task.at, at
         try:
@@ -89,7 +90,8 @@ class Builtin(Function):
             task.at = before
 
     def _wake(self, at: int, reached: int) -> None:
-        """Sets a timer. It follows event time if the watermark (`reached`) is still before the timer, and otherwise data time."""
+        """Sets a timer. The timer uses event time if the watermark (`reached`) has not reached it yet, and data time otherwise.
+        """
         if at <= END_OF_TIME or reached < END_OF_TIME:
             self._time.set_timer(EVENT_TIME if at > reached else DATA_TIME, at if at < END_OF_TIME else END_OF_TIME, "")
 

@@ -22,13 +22,13 @@ from .timers import EVENT_TIME, PENDING, TimeDomain
 from .waiting import RELEASE
 
 ASYNC_CAPACITY = 100
-"""How many calls of a coroutine function run at a time on a stream without a key: Flink's default."""
+"""The maximum number of concurrent calls of a coroutine function on a stream without keys. This is Flink's default."""
 
 MANY = 1000  # the number of timer contexts that are cached
 
 
 def _listed(results: Any) -> list[Any]:
-    """Returns the values that a function has returned or yields, as a list. A generator runs here."""
+    """Returns a list of the values that a function returned or yields. A generator is run to completion here."""
     return list(results or ())
 
 
@@ -112,7 +112,7 @@ def each(
 
 
 def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[str, Any], own: Each) -> None:
-    """Calls `on_timer` of a function for each of its timers, as a unit."""
+    """Calls a function's `on_timer` for each of its timers. Each call is a separate unit."""
     task, fire = operator.task, function.on_timer
     counts, emitted = task.totals.counts, task.totals.of(operator.uid).output()
     taken = getattr(function, "_take_timer", None)  # runs outside the unit, and returns False to ignore the timer
@@ -203,7 +203,7 @@ def _main(values: list[Any], records: list[int], sides: dict[str, Any]) -> tuple
 def _columns_of(
     call: Callable[..., Any], context: tuple[Any, ...], kind: str, task: Task, uid: str, capacity: int
 ) -> Callable[[list[Any], Sequence[int]], tuple[list[Any], list[Any], Sequence[int]]]:
-    """Calls a function with each value of a batch, and a coroutine function with many at a time."""
+    """Calls a function with each value of a batch. Calls of a coroutine function run concurrently."""
     single, copies = kind in ("Map", "Filter"), kind != "Filter" and not task.reuses_objects
     if not is_async(call):
         keep = (_copies if copies else None) if single else partial(map, listed if copies else _listed)
@@ -221,11 +221,11 @@ def _columns_of(
         return copied(value) if task.retries and not task.reuses_objects else value
 
     def outcome(value: Any, record: int, first: list[Any]) -> Any:
-        """Returns the result of a completed call. For a retry, it makes another call."""
+        """Returns the result of a completed call. On a retry, calls the function again."""
         return first.pop().result() if first else task.wait_for(begin(value, record))
 
     async def begun(values: list[Any], records: Sequence[int]) -> list[Any]:
-        """Starts the calls and returns them. All are done, unless one has failed and has ended the attempt."""
+        """Starts the calls and returns them. All returned calls have completed, unless one failed and ended the attempt."""
         calls = [asyncio.ensure_future(begin(fresh(value), record)) for value, record in zip(values, records)]
         until = asyncio.FIRST_EXCEPTION if task.tolerance is None else asyncio.ALL_COMPLETED
         for late in (await asyncio.wait(calls, return_when=until))[1]:

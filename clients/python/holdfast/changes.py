@@ -1,4 +1,4 @@
-"""Changes of the rows of a database, and fields that are absent from a row."""
+"""Changes to database rows, and fields that are absent from a row."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ UNCHANGING.add(Absent)
 
 @dataclasses.dataclass
 class Change(Generic[T]):
-    """A change of a row, as a source with the format Debezium has it. `join_table` and a PostgresSink with a key take changes."""
+    """A change to a row, as produced by a source with the Debezium format. `join_table` and a keyed PostgresSink accept changes.
+    """
 
     op: str
     """c (create), u (update), d (delete), or r for a row of the first snapshot."""
@@ -57,7 +58,7 @@ def has_fields(type_: Any) -> bool:
 
 
 def table_key(update: Any) -> Any:
-    """Returns the key of a pair or a change for the table of a join. A key of several columns is a tuple."""
+    """Returns the key under which a join's table stores a pair or a change. A multi-column key is a tuple."""
     if type(update) is not Change:
         return update[0]
     if not update.key:
@@ -67,7 +68,8 @@ def table_key(update: Any) -> Any:
 
 
 def row_in(update: Any, selector: Callable[[Any], Any] | None, row_type: Any) -> Any:
-    """Returns the row of a value for the table of a join. `selector` is that of the table's key_by, if it has one.
+    """Returns the row that a join's table stores for a value. `selector` is the key selector of the table's key_by, if there is
+    one.
 
     The values of a keyed table are its rows. The exception is a pair that consists of the value's own key and a row."""
     if selector is None:
@@ -77,7 +79,7 @@ def row_in(update: Any, selector: Callable[[Any], Any] | None, row_type: Any) ->
 
 
 def applied(change: Change[Any], former: Any) -> Any:
-    """Returns the row after a change. An absent field keeps its value in `former`, or else has its default or None."""
+    """Returns the row after a change. An absent field keeps its value in `former`, or else takes its default or None."""
     row = change.after
     if change.op != "u" or row is None:
         return row

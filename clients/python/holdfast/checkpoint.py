@@ -52,7 +52,9 @@ class Checkpoints:
         self.time_ended: Callable[[], bool] = lambda: True  # a source makes no cut with DRAIN until this is true
 
     def barrier(self, barrier: pb.Barrier) -> None:
-        """Makes the cut, or notes that it has to wait for positions or, in a job without checkpoints, for output (6.11)."""
+        """Makes the cut, or records that the cut has to wait. A cut may wait for positions or, in a job without checkpoints, for
+        output (6.11).
+        """
         if barrier.checkpoint_id <= self._last_barrier:
             return
         if self.enabled and self._poller.resolved() and (barrier.then != job.BARRIER_THEN_DRAIN or self.time_ended()):
@@ -80,7 +82,7 @@ class Checkpoints:
         self.seal = Seal(n, positions, snapshot, self.mark(everything=ends), self._poller.confirm(positions))
         self._last_barrier, self.halted = n, n if ends else 0
         self.tell_time()
-        task.published.send()  # the order of the stream also cuts the output (12.2)
+        task.published.send()  # the order of messages on the stream also defines the output's cut (12.2)
         passed = pb.BarrierPassed(checkpoint_id=n, ended_through_ms=task.time.ended_through(), **self._poller.place())
         self._link.send(pb.OperatorMessage(barrier_passed=passed))
         self._window.add(changes)
@@ -145,7 +147,9 @@ class Checkpoints:
             self.seal = None
 
     def mark(self, everything: bool) -> Marks:
-        """Marks the output so far. It covers the outputs that a checkpoint waits for, or all outputs if the job may end."""
+        """Marks the output written so far. The mark covers the outputs that a checkpoint waits for, or all outputs if the job may
+        end.
+        """
         return [(output, output.mark()) for output in self._task.outputs if everything or output.waits]
 
     # At the end of the input

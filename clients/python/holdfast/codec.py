@@ -26,7 +26,7 @@ log = logging.getLogger("holdfast")
 @dataclasses.dataclass(frozen=True, slots=True)
 class Codec:
     """Encodes one type of values. `hold` converts a value into the immutable form that the working copy keeps, and `give`
-    converts it back. `hold` raises a StateError for a value that would not come back unchanged."""
+    converts that form back. `hold` raises a StateError for a value that would not come back unchanged."""
 
     name: str
     encode: Callable[[Any], bytes]
@@ -139,8 +139,8 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
-    """Converts a value to the type, or rejects it. For each class, it logs the first value that would be decoded as an unequal
-    value or as another class."""
+    """Converts a value to the declared type, or rejects the value. Logs, once per class, a value that would be decoded as an
+    unequal value or as another class."""
     type_, convert, told = codec.type, codec.hold, set()
     certain = type_ not in (int, str)
 

@@ -1,4 +1,4 @@
-"""The columns that the fields of a class stand for."""
+"""The columns that correspond to the fields of a class."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Column(NamedTuple):
 
 
 def columns_of(type_: Any) -> list[Column]:
-    """Returns the columns of a dataclass, NamedTuple, TypedDict, Struct or pydantic model, and none for other types."""
+    """Returns the columns of a dataclass, NamedTuple, TypedDict, Struct or pydantic model. Other types have no columns."""
     kind: Any = parts(type_)[0]
     if typing.is_typeddict(kind):
         return [Column(name, name, hint, name in kind.__optional_keys__) for name, hint in typing.get_type_hints(kind).items()]
@@ -62,7 +62,7 @@ def declaration(type_: Any) -> str:
 
 
 def row_type_of(type_: Any, within: tuple[Any, ...] = ()) -> str:
-    """Returns the fields of a class as a source's `row_type`. `within` has the classes that contain this one."""
+    """Returns the fields of a class as a source's `row_type`. `within` lists the classes that contain this one."""
     declared = []
     for column in columns_of(type_):
         constraint = "" if column.has_default or column.nullable() else " NOT NULL"

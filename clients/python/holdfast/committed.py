@@ -39,14 +39,14 @@ class Committed(Generic[T]):
     rejected: dict[int, str] = dataclasses.field(default_factory=dict)
 
     def reject(self, index: int, reason: object) -> None:
-        """Reports a value that the target will never accept. The job's policy for failed records applies to it."""
+        """Reports a value that the target will never accept. The job's policy for failed records applies to that value."""
         if not 0 <= index < len(self.values):
             raise IndexError(f"cannot reject value {index} of a batch of {len(self.values)}")
         self.rejected[index] = str(reason)
 
 
 class CommittedSink(ConnectorSink):
-    """Stores values in the cluster, in the encoding used between subtasks, and passes them to the function once they are
+    """Stores values in the cluster, in the encoding used between subtasks, and passes them to the user's function once they are
     committed.
     """
 

@@ -42,7 +42,7 @@ def load() -> Loaded:
 
 
 def _environment() -> tuple[list[Entry], list[Ignored], list[str]]:
-    """Sorts the environment's variables into job keys, Flink keys without effect, and unknown names that look like keys."""
+    """Sorts environment variables into job keys, Flink keys without effect, and unknown names that look like keys."""
     entries, ignored, strangers = [], [], []
     for name, text in sorted(os.environ.items()):
         if not name.startswith(PREFIX) or not text or is_no_key(name):
@@ -61,8 +61,8 @@ def _environment() -> tuple[list[Entry], list[Ignored], list[str]]:
 
 
 def _layer(entries: list[Entry], found: Loaded, problems: list[str]) -> None:
-    """Applies the values of one source over the existing ones. It is an error if an old and a new name of a key have different
-    values.
+    """Applies the values from one configuration source over the existing ones. It is an error if an old and a new name of a key
+    have different values.
     """
     here: dict[str, Entry] = {}
     for entry in entries:

@@ -1,4 +1,4 @@
-"""Reads a configuration file: YAML, with keys that have dots, or are nested, or both (docs/configuration.md)."""
+"""Reads a YAML configuration file, whose keys may be dotted, nested or both (docs/configuration.md)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ IGNORED_LINE = re.compile(r"([\w$][\w$.-]*):[ \t]+(\S.*)")
 
 
 class Entry(NamedTuple):
-    """One value as its source gives it. `place` is the line of a file, or the name of a variable."""
+    """One raw configuration value. `place` is its line in a file, or the name of its environment variable."""
 
     key: Key
     spelled: str
@@ -22,7 +22,7 @@ class Entry(NamedTuple):
 
 
 class Ignored(NamedTuple):
-    """A key of Flink that has no effect here."""
+    """A Flink key that has no effect in Holdfast."""
 
     name: str
     advice: str

@@ -157,8 +157,8 @@ def flink(key: str, value: str) -> Flink | None:
 
 
 def _find(table: dict[str, T], key: str) -> tuple[T | None, int]:
-    """Returns the entry for a key: the one with its exact name, or else with the longest prefix. A prefix also matches the name
-    of its family.
+    """Returns the entry whose name matches the key exactly, or else the entry with the longest matching prefix. A prefix also
+    matches the bare name of its key family.
     """
     if key in table:
         return table[key], len(key) + 1
@@ -187,7 +187,7 @@ def _flink_patterns() -> Iterator[str]:
 
 
 def did_you_mean(written: str, candidates: Iterable[str]) -> str:
-    """Returns a hint that names the most likely intended candidate, or an empty string."""
+    """Returns a hint that suggests the candidate the user most likely meant, or an empty string."""
     if len(written) > 100:
         return ""
     lower, best, changes = written.lower(), "", max(2, len(written) // 4) + 1

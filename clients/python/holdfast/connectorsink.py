@@ -1,4 +1,4 @@
-"""The sink for any connector of the nodes other than Kafka (docs/simple-mode.md, S25)."""
+"""The sink for any connector that runs on the nodes, other than Kafka (docs/simple-mode.md, S25)."""
 
 from __future__ import annotations
 
@@ -23,9 +23,11 @@ Cells = Sequence[tuple[bytes | None, bytes | None]]
 Time = Callable[[], int | None]
 STAMP_BYTES = 96  # the maximum size of a header with a stamp
 CHANGE_MARK = b'"change"'
-"""The key of a row that was taken out of a change, and so has Debezium's forms (docs/simple-mode.md, S25)."""
+"""The key of a row that was extracted from a change, and whose values are therefore in Debezium's representation
+(docs/simple-mode.md, S25).
+"""
 FILLER = re.compile(rb'null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*"')
-"""The placeholder values that Debezium puts into the columns of a deleted row that the database has not logged."""
+"""The placeholder values that Debezium uses for a deleted row's columns when the database has not logged those columns."""
 
 
 def _has_only_fillers(row: Any, key: Any) -> bool:
@@ -38,7 +40,7 @@ def _has_only_fillers(row: Any, key: Any) -> bool:
 
 
 def uid_for(prefix: str, place: str) -> str:
-    """Returns a uid made from the last part of a table, topic or path that is not a pattern."""
+    """Returns a uid derived from a table, topic or path. It uses the last component that is not a pattern."""
     name = next((name for name in reversed(place.split("/")) if name and "*" not in name), "")
     return f"{prefix}-{re.sub(r'[^A-Za-z0-9_]+', '-', name)[:60]}".rstrip("-")
 
@@ -59,12 +61,13 @@ class RowsCrossing(Typed):
 
 
 class ConnectorSink:
-    """Writes dataclasses or dicts exactly once with a connector of the nodes, which validate its name and its properties:
+    """Writes dataclasses or dicts exactly once, through a connector that runs on the nodes. The nodes validate the connector's
+    name and properties:
 
         totals.sink_to(ConnectorSink("filesystem", "s3://lake/totals", {"format": "json"}))
 
-    The connector defines what a target is, such as a URL or a table. A sink with the property `key` upserts, and also takes
-    values of the classes Delete and Change. Any other sink appends."""
+    The connector defines what a target is, such as a URL or a table. A sink with the property `key` upserts, and also accepts
+    Delete and Change values. Any other sink appends."""
 
     needs_checkpoints = True
 
@@ -85,7 +88,7 @@ class ConnectorSink:
         )
 
     def upserts(self) -> bool:
-        """Reports whether the sink writes rows by their keys, and so takes withdrawals."""
+        """Reports whether the sink writes rows by their keys, and so accepts withdrawals."""
         return bool(self.properties.get("key"))
 
     def appends(self) -> bool:
@@ -137,7 +140,7 @@ class ConnectorSink:
         return f"a delete needs a value for each column of the sink's key: {', '.join(self._key)}"
 
     def _key_in(self, row: Any) -> bytes | None:
-        """Returns the key columns of a row, or None if it lacks one."""
+        """Returns the key columns of a row, or None if any key column is missing."""
         fields = {} if row is None else msgspec.json.decode(to_row(row), type=dict[str, msgspec.Raw])
         folded = {name.casefold(): field for name, field in fields.items()}
         key = {name: fields.get(name, folded.get(name.casefold(), NULL)) for name in self._key}

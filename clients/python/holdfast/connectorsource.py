@@ -1,4 +1,4 @@
-"""The source for any connector of the nodes (docs/simple-mode.md, S23)."""
+"""The source for any connector that runs on the nodes (docs/simple-mode.md, S23)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from .formats import Properties, properties_of
 
 
 class ConnectorSource:
-    """Reads rows with a connector of the nodes, which validate its name and its properties when the job starts:
+    """Reads rows through a connector that runs on the nodes. The nodes validate the connector's name and properties when the job
+    starts:
 
         orders = env.from_source(ConnectorSource("filesystem", "s3://lake/orders", {"format": "json"}), Order)
 
@@ -27,8 +28,8 @@ class ConnectorSource:
         self.properties = properties_of({}, properties)
 
     def of_type(self, type_: Any) -> ConnectorSource:
-        """Returns the source for a stream of a class. The class's fields are the default columns for CSV, and determine how the
-        columns of other formats are spelled.
+        """Returns the source for a stream whose values are of the given class. The class's fields are the default columns for
+        CSV, and determine how the columns of other formats are spelled.
         """
         typed, columns = copy.copy(self), declaration(type_)
         if self.properties.get("columns", columns) == columns:

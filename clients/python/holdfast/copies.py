@@ -29,7 +29,7 @@ UNCHANGING: set[type] = {
     object, types.FunctionType, types.BuiltinFunctionType, types.MethodType, types.ModuleType,
 }
 """The types whose values are passed on as they are. Enums, and classes that cannot be copied, are added when they are first seen.
-Code that runs for each value looks here before it calls `copied`."""
+Code that runs for each value checks this set before it calls `copied`."""
 
 log = logging.getLogger("holdfast")
 _unchanging = UNCHANGING.issuperset
@@ -70,7 +70,9 @@ def shallow_copier(value: Any) -> Callable[[], Any] | None:
 
 
 def _fixed(values: Iterable[Any]) -> bool:
-    """Reports whether none of the values can be changed. UNCHANGING also has the classes that own a resource."""
+    """Reports whether all the values are immutable. UNCHANGING is not enough for this check, because it also contains classes
+    that own a resource.
+    """
     kinds = set(map(type, values)) - _PLAIN
     return not kinds or all(kind in UNCHANGING and not hasattr(kind, "__del__") for kind in kinds)
 
@@ -136,7 +138,7 @@ def _struct(value: Any) -> Any:
 
 
 class _Slots:
-    """Copies the objects of a dataclass that has its fields in slots. Its constructor is not called, as with `deepcopy`."""
+    """Copies instances of a dataclass that stores its fields in slots. Like `deepcopy`, it does not call the constructor."""
 
     def __init__(self, kind: type, names: list[str]) -> None:
         self._kind, self._setters = kind, [getattr(kind, name).__set__ for name in names]

@@ -1,5 +1,5 @@
-"""The encoding of values that go to other subtasks, which come back equal and of the same type. Both ends are versions of the
-same program, so the encoding is private to that program."""
+"""The encoding of values that go to other subtasks. Decoded values are equal to the originals and of the same type. Both ends are
+versions of the same program, so the encoding is private to that program."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def _made(cell: bytes) -> Any:
 
 
 def _unpickled_field(value: Any) -> str:
-    """Returns the name of the innermost field of a value that cannot be pickled, for a message. It is empty if the value itself
-    is the cause.
+    """Returns the name of a value's innermost unpicklable field, for an error message. The name is empty if the value itself is
+    the cause.
     """
     path, seen = "", set()
     while id(value) not in seen:
@@ -130,8 +130,8 @@ class Pickled:
             ) from error
 
     def _reference(self, value: Any) -> bytes:
-        """Returns the cached pickle of a class. For most objects, pickle spends more time on writing and finding the class than
-        on the rest.
+        """Returns the cached pickle of a class. For most objects, pickle spends more time on writing and looking up the class
+        than on the rest of the object.
         """
         kind = type(value)
         if kind not in self._references:
@@ -161,7 +161,7 @@ class Pickled:
         try:
             return list(map(_made if FIELDS in bytes(map(itemgetter(-1), held)) else pickle.loads, held))
         except (AttributeError, ImportError):
-            return list(map(self.give, held))  # the method give reports what is missing
+            return list(map(self.give, held))  # `give` reports what is missing
 
     def give(self, held: Any) -> Any:
         try:
@@ -178,7 +178,7 @@ class Pickled:
 
 
 class Typed:
-    """Encodes values of a declared type as state does."""
+    """Encodes values of a declared type, using the same encoding as state."""
 
     def __init__(self, origin: str, type_: Any) -> None:
         self._codec: Codec = codec_of(type_, f"the output of operator {origin!r}")

@@ -14,11 +14,11 @@ from .timewindows import Duration, milliseconds
 
 @dataclasses.dataclass
 class Page:
-    """The result of one read. A checkpoint has all its values and its cursor, or neither."""
+    """The result of one read. A checkpoint includes both the page's values and its cursor, or neither."""
 
     values: Iterable[Any] = ()
     cursor: str | None = None
-    """Where the next read continues, in up to 2 KiB. Without it, the cursor stays where it was."""
+    """The position at which the next read continues, at most 2 KiB. If it is omitted, the cursor is unchanged."""
     end: bool = False
     """The split has no more values, and is never read again."""
     wait: Duration = 0
@@ -26,15 +26,15 @@ class Page:
 
 
 class CursorSource:
-    """Reads an API, a table or a queue with a function of the program, which may be a coroutine function:
+    """Reads an API, a table or a queue with a user function, which may be a coroutine function:
 
         def read(split, cursor, limit):
             tickets, token = helpdesk.list(cursor, limit)
             return Page(tickets, token)
 
-    The cursor is empty at first. Each value counts exactly once if reading from a cursor again returns what follows it. `splits`
-    names up to 1,000 parts with cursors of their own, or is a function that returns the names. Each subtask reads its splits in a
-    separate thread. With `discovery_interval` the source looks for new splits, and never ends."""
+    The cursor is empty at first. Each value counts exactly once if reading from a cursor again returns the values after that
+    cursor. `splits` lists the names of up to 1,000 parts, each with its own cursor, or is a function that returns the names. Each
+    subtask reads its splits in a separate thread. With `discovery_interval` the source looks for new splits, and never ends."""
 
     on_nodes = needs_checkpoints = has_state = True
 

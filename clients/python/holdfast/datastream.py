@@ -42,7 +42,7 @@ class DataStream:
     """A stream of values.
 
     Functions on a stream without keys may run some records ahead of the operators after them, so they must not have side effects.
-    An operator finds its state again by its `uid`. The default is the name of the function, so give a `uid` to every operator
+    An operator finds its state again by its `uid`. The default uid is the name of the function, so give a `uid` to every operator
     that has state: a new job is refused if several such operators have the same name."""
 
     def __init__(self, env: Graph, node: Node, inputs: list[Input] | None = None) -> None:
@@ -78,8 +78,8 @@ class DataStream:
         return self._node.title or self._node.name
 
     def set_parallelism(self, parallelism: int) -> DataStream:
-        """Sets the number of subtasks of this operator, overriding the environment's. If the next operator has another number,
-        values are distributed round-robin, as with `rebalance`."""
+        """Sets the number of subtasks of this operator, overriding the environment's setting. If the next operator has a
+        different parallelism, values are distributed round-robin, as with `rebalance`."""
         self._operator("parallelism").parallelism = check_parallelism("parallelism", parallelism)
         return self
 
@@ -96,7 +96,7 @@ class DataStream:
         return self
 
     def set_max_parallelism(self, max_parallelism: int) -> DataStream:
-        """Sets the number of key groups of this operator, overriding the environment's."""
+        """Sets the number of key groups of this operator, overriding the environment's setting."""
         self._operator("max parallelism").max_parallelism = check_parallelism("max parallelism", max_parallelism)
         return self
 
@@ -175,8 +175,8 @@ class DataStream:
         A result is provisional while records may still arrive that change it, for example because the clock has closed its window
         during a pause. `final` holds such a value for as long as necessary, and drops it if it is withdrawn. After `longest_wait`
         it passes the value on anyway; if the result changes later, its new version is passed on too, and the job reports it. At
-        the end of the input it passes on all that it holds. Values are held as pickles, unless `returns` has declared their
-        type."""
+        the end of the input it passes on all the values that it still holds. Values are held as pickles, unless `returns` has
+        declared their type."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
         final = self._final(Final(self._stored_form(), wait), uid)
         final._node.row_type = self._type()
@@ -210,9 +210,9 @@ class DataStream:
 
     def key_by(self, selector: Callable[[Any], Any], key_type: Any = None) -> KeyedStream:
         """Gives each value a key: str, bytes, int, float, bool, a tuple, a date, an enum and the like. All values of a key go to
-        one subtask, which has its state. The selector may be called more than once for a value; the first key counts.
+        one subtask, which holds that key's state. The selector may be called more than once for a value; the first key counts.
 
-        All keys have one type, and a record with a key of another type fails. `key_type` says which one, such as `str` or
+        All keys have one type, and a record with a key of another type fails. `key_type` declares that type, such as `str` or
         `tuple[str, Color]`. Without it the keys have the type of the stored state, or else the most common key type among the
         first records."""
         return KeyedStream(self, selector, job.PARTITIONING_HASH, key_type)
@@ -230,9 +230,9 @@ class DataStream:
         attached.
 
         `takes` and `gives` are the types of the values: str, bytes, int, float, bool or a protobuf message. Everything else is
-        JSON, for which you can pass `dict`. `states` are the function's keyed states, which are kept when a new version of its
-        program takes over. With `timers`, the function may also set timers. If the stream's keys come from a function, give their
-        `key_type`."""
+        sent as JSON, for which you can pass `dict`. `states` are the function's keyed states, which are kept when a new version
+        of its program takes over. With `timers`, the function may also set timers. If the stream's keys come from a function,
+        give their `key_type`."""
         node, back = leave(self._env, self._inputs, uid, takes, gives, states, key_type, timers)
         return _Returned(operate(self._env, "Map", _same, f"{uid}-output", [back]), node)
 
@@ -274,8 +274,8 @@ class DataStream:
         return self._partitioned(job.PARTITIONING_BROADCAST)
 
     def partition_custom(self, partitioner: Callable[[Any, int], int], key_selector: Callable[[Any], Any]) -> DataStream:
-        """Sends each value to the subtask that the partitioner returns for its key and the number of subtasks, counted from 0.
-        Unlike `key_by`, it does not allow keyed state downstream."""
+        """Sends each value to the subtask that the partitioner chooses. The partitioner takes the value's key and the number of
+        subtasks, and returns an index counted from 0. Unlike `key_by`, this method does not allow keyed state downstream."""
         if not callable(partitioner) or not callable(key_selector):
             raise JobProgramError("partition_custom needs a partitioner and a key function")
         return self._partitioned(job.PARTITIONING_REBALANCE, lambda value, count: partitioner(key_selector(value), count))
@@ -300,10 +300,10 @@ class DataStream:
         ProducerRecord. In a job with event time, a record gets the timestamp of its value unless the serializer sets one. Files,
         tables and topics with a format take dataclasses and dicts as rows, and need no serializer.
 
-        A PostgresSink with a key deletes the rows of results that are withdrawn. Files and tables without a key get a provisional
-        result once it is final, as after `final` with the job's max idle lag as the longest wait.
+        A PostgresSink with a key deletes the rows of results that are withdrawn. Files and tables without a key receive a
+        provisional result only once it is final, as if `final` were applied with the job's max idle lag as the longest wait.
 
-        The default uid is "sink" for Kafka. Otherwise it is made of the name of the table or directory."""
+        The default uid is "sink" for Kafka. Otherwise it is derived from the name of the table or directory."""
         if not hasattr(sink, "output"):
             raise JobProgramError(f"sink_to takes a KafkaSink, FileSink or PostgresSink, not {sink!r}; see also sink_committed")
         uid = uid or (self._env.free_uid(sink.default_uid()) if isinstance(sink, ConnectorSink) else "sink")
@@ -326,8 +326,8 @@ class DataStream:
         return (self._final_rows(node, serializer) if waits else self)._sink(node, make)
 
     def _final_rows(self, sink: Node, serializer: Callable[[Any], Any] | None) -> DataStream:
-        """Makes provisional values wait before a sink that appends. They wait as rows, because rows can always be stored, and
-        mean the same to the next version of the program."""
+        """Holds back provisional values in front of an append-only sink. The values are held as rows, because rows can always be
+        stored and mean the same to the next version of the program."""
 
         def row_of(value: Any) -> SerializedRow:
             return sink.sink.row(value if serializer is None else serializer(value))  # type: ignore[no-any-return]
@@ -391,9 +391,9 @@ class KeyedStream(DataStream):
         return [replace(given, partitioning=forward, selector=None, key_type="", key_class=None) for given in self._inputs]
 
     def through(self, topic: KafkaTopic) -> KeyedStream:
-        """Passes the stream through a Kafka topic, which splits the job into two parts that fail, restart and lag
-        independently. Values and keys come back unchanged, with the timestamp and headers of their source record. State
-        downstream is kept by the topic's partitions, so their number must not change.
+        """Passes the stream through a Kafka topic, which splits the job into two parts that fail, restart and lag independently.
+        Values and keys come back unchanged, with the timestamp and headers of their source record. Downstream state is tied to
+        the topic's partitions, so their number must not change.
 
         The job needs checkpoints. In the mode EXACTLY_ONCE, each record passes once, when its checkpoint completes. In the mode
         AT_LEAST_ONCE, records pass immediately, and some come twice after a failure. The part after the topic has the parallelism
@@ -434,7 +434,8 @@ class KeyedStream(DataStream):
         return self.reduce(of_field("max", position_to_max), uid=uid)
 
     def min_by(self, position_to_min_by: Position = 0, uid: str = "") -> DataStream:
-        """For each value, emits its key's value with the smallest field so far. Among equal values the first wins."""
+        """For each value, emits the value with the smallest field seen so far for the same key. On a tie, the first value wins.
+        """
         return self.reduce(by_field("min_by", position_to_min_by), uid=uid)
 
     def max_by(self, position_to_max_by: Position = 0, uid: str = "") -> DataStream:
@@ -442,10 +443,10 @@ class KeyedStream(DataStream):
         return self.reduce(by_field("max_by", position_to_max_by), uid=uid)
 
     def distinct(self, ttl: Duration, uid: str = "") -> DataStream:
-        """Drops each value whose key has an earlier value, less than `ttl` before it in event time. A dropped value also starts
-        the `ttl` again. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever
-        the order of arrival. The nodes run this operator, and store values as pickles unless `returns` has declared their
-        type."""
+        """Drops a value if another value with the same key occurred less than `ttl` earlier in event time. A dropped value also
+        starts the `ttl` again. The other values are emitted when the watermark reaches their time, so the earliest value wins,
+        whatever the order of arrival. The nodes run this operator, and store values as pickles unless `returns` has declared
+        their type."""
         return self._built_in(BuiltInCall("distinct", {"ttl-ms": str(milliseconds("the time to live", ttl))}), uid)
 
     def _built_in(self, call: BuiltInCall, uid: str) -> DataStream:
@@ -454,7 +455,7 @@ class KeyedStream(DataStream):
             plan(added, strict=False)  # enough to tell whether a sink after it needs `final`
         if call.result is None:
             taker.row_type = self._type()
-        stream = DataStream(self._env, node)  # the settings of the stream are those of the built-in operator
+        stream = DataStream(self._env, node)  # settings applied to the stream configure the built-in operator
         stream._inputs = [Input(taker)]
         return stream
 
@@ -476,7 +477,7 @@ class KeyedStream(DataStream):
         return JoinedStreams(*self._with_other(other), how)
 
     def interval_join(self, other: KeyedStream, how: str = "inner") -> IntervalJoined[DataStream]:
-        """Joins values of both streams with the same key whose times are near to each other:
+        """Joins values of both streams with the same key whose timestamps are close together:
 
             paid = orders.key_by(order_id).interval_join(payments.key_by(order_id))
             paid.between(timedelta(0), timedelta(hours=1)).process(match)
@@ -488,11 +489,11 @@ class KeyedStream(DataStream):
         self, table: DataStream, function: Callable[[Any, Any], Any], how: str = "inner", as_of: bool = False,
         row_type: Any = None, late_output: OutputTag | None = None, uid: str = "",
     ) -> DataStream:
-        """Joins each value with the row of its key in a table. A table is a stream of pairs of a key and a row, in which a row of
-        None deletes the key. A stream of Change is a table too, keyed by its primary key; a key of several columns is a tuple. If
-        you call `key_by` on a table, it has those keys, and its values are the rows, unless they are changes or pairs that begin
-        with their key. Whenever the job starts or restarts, values wait until the table has been read to its end. The source of
-        the table starts at the earliest offset, unless it is configured otherwise.
+        """Joins each value with the table row that has the same key. A table is a stream of pairs of a key and a row, in which a
+        row of None deletes the key. A stream of Change is a table too, keyed by its primary key; a key of several columns is a
+        tuple. If you call `key_by` on a table, the table uses those keys. Its values are then the rows, unless the values are
+        changes or pairs that begin with their key. Whenever the job starts or restarts, values wait until the table has been read
+        to its end. The source of the table starts at the earliest offset, unless it is configured otherwise.
 
         The function gets the value and the row, and returns one value or yields any number. With how="left", a value without a
         row is passed with None. The row is the newest one or, with `as_of`, the one that was current at the value's timestamp.
@@ -551,7 +552,7 @@ class ConnectedStreams:
         self._env, self._streams = env, (first, second)
 
     def key_by(self, selector1: Callable[[Any], Any], selector2: Callable[[Any], Any], key_type: Any = None) -> ConnectedStreams:
-        """Gives the values of both streams keys of one type."""
+        """Keys both streams. The keys of both must have the same type."""
         first, second = self._streams
         return ConnectedStreams(self._env, first.key_by(selector1, key_type), second.key_by(selector2, key_type))
 
@@ -587,7 +588,7 @@ class DataStreamSink:
         return self
 
     def set_parallelism(self, parallelism: int) -> DataStreamSink:
-        """Sets the number of subtasks of the sink, overriding the environment's."""
+        """Sets the number of subtasks of the sink, overriding the environment's setting."""
         self._node.parallelism = check_parallelism("parallelism", parallelism)
         return self
 

@@ -17,9 +17,9 @@ from .kafkareader import OUT_OF_RANGE
 from .origins import Place
 from .sinks import Output
 
-AGAIN_RECORDS, AGAIN_WITHIN = 512, 10.0  # records that are read again at a time, and the timeout in seconds
+AGAIN_RECORDS, AGAIN_WITHIN = 512, 10.0  # how many records are reread at a time, and the timeout in seconds
 Letters = Mapping[str, tuple[str, Any]]
-"""The uids and sinks of the dead letters of a chain, by the uids of the sources."""
+"""The uid and sink for a chain's dead letters, keyed by source uid."""
 
 
 class Again:
@@ -59,7 +59,7 @@ class Again:
 
 
 class DeadLetters:
-    """Writes the records of a chain that failed."""
+    """Writes a chain's failed records as dead letters."""
 
     def __init__(
         self, letters: Letters, sources: Mapping[str, Any], job: str, for_replay: Mapping[str, str] | None = None

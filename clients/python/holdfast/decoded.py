@@ -31,7 +31,8 @@ class Decoded:
 
     def holder(self, hold: Callable[[Any], bytes], most: int, keeps: bool) -> Callable[[Any], bytes]:
         """Returns a faster `hold` for a state without a type. Most records are dicts of numbers and strings, and such a dict goes
-        straight to the encoder if its size is within `most` bytes. With `keeps`, it also stays cached for its next reader."""
+        straight to the encoder if its size is within `most` bytes. With `keeps`, the dict also stays cached for its next reader.
+        """
         makers, most = self.makers, min(most, MOST_BYTES) if keeps else most
 
         def hold_flat(value: Any) -> bytes:

@@ -15,10 +15,10 @@ from .timers import TimeDomain, Timer
 
 
 class EventTimeTimer:
-    """Declares a timer for `@stateful`: one for each key, which fires once the watermark has reached its time.
+    """Declares a timer for `@stateful`. Each key has one such timer, which fires when the watermark reaches the timer's time.
 
-    When the timer fires, `function` is called with the key. It also gets the states that its parameters name, and `timestamp`,
-    the time of the timer, if it has a parameter of that name. It may yield values, as with flat_map:
+    When the timer fires, `function` is called with the key. It also receives the states that its parameters name. If it has a
+    `timestamp` parameter, that parameter receives the timer's time. It may yield values, as with flat_map:
 
         def remind(number, order):
             yield f"{number} is not paid: {order.value()}"
@@ -117,7 +117,7 @@ class Timed(Stateful):
 
 
 def _with_defaults(function: Callable[..., Any], values: dict[str, Any]) -> Callable[..., Any]:
-    """Returns the function with all arguments but the first bound as defaults, which cost nothing in a call."""
+    """Returns the function with all arguments but the first bound as defaults, because defaults add no overhead to a call."""
     if isinstance(function, types.FunctionType):
         code = function.__code__
         names = code.co_varnames[1 : code.co_argcount]
@@ -128,7 +128,7 @@ def _with_defaults(function: Callable[..., Any], values: dict[str, Any]) -> Call
 
 
 def stateful(**states: StateDescriptor | EventTimeTimer) -> Callable[[Callable[..., Any]], Any]:
-    """Passes keyed states to a plain function, as arguments with their names, on a stream with keys:
+    """Passes keyed states to a plain function as arguments of the same names. The stream must be keyed:
 
         @stateful(count=ValueStateDescriptor("count", int, default=0))
         def counter(word, count):
@@ -137,7 +137,7 @@ def stateful(**states: StateDescriptor | EventTimeTimer) -> Callable[[Callable[.
 
         words.key_by(str.lower).flat_map(counter)
 
-    An EventTimeTimer or ProcessingTimeTimer among them is a timer of the key.
+    An EventTimeTimer or ProcessingTimeTimer in the list gives the function a timer for each key.
     """
 
     def decorate(function: Callable[..., Any]) -> Any:

@@ -1,5 +1,5 @@
-"""The defaults of dataclasses that msgspec has read. Where JSON lacks a field, msgspec leaves its default to the class. The
-field is then missing from `vars`, and from the JSON that msgspec writes of the object."""
+"""Fills in the defaults of dataclasses that msgspec has decoded. If the JSON lacks a field, msgspec relies on the class attribute
+for the default. The field is then missing from `vars`, and from the JSON that msgspec writes for the object."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def has_class_defaults(info: Any, seen: set[int] | None = None) -> bool:
 
 @lru_cache(1024)
 def _fields_of(kind: Any) -> tuple[dict[str, Any], list[str]]:
-    """Returns the defaults that instances may leave to their class, and the fields that may hold more than a number or a string.
+    """Returns the defaults that may exist only as class attributes, and the fields that may hold more than a number or a string.
     """
     fields = dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ()
     names = [field.name for field in fields] or list(getattr(kind, "__struct_fields__", ()))

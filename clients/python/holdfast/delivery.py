@@ -21,7 +21,7 @@ from .session import LOG_EVERY
 
 DELIVER, HEALTH = "/holdfast.simple.v1.DeliveryService/Deliver", "/grpc.health.v1.Health/Check"
 PAUSE = 0.25  # s between two streams
-CHECK_EVERY, SILENCE = 3.0, 10.0  # seconds between health checks, and until a silent node is left
+CHECK_EVERY, SILENCE = 3.0, 10.0  # seconds between health checks, and seconds until a silent node is abandoned
 
 log = logging.getLogger("holdfast")
 

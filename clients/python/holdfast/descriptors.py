@@ -31,23 +31,23 @@ def check_call(name: str, function: Callable[..., Any], *args: str, **named: Any
 
 @dataclasses.dataclass(frozen=True)
 class StateDescriptor:
-    """Declares a state. The operator finds it again by its `name`, which is unique there.
+    """Declares a state. The operator finds it again by its `name`, which must be unique within the operator.
 
     `type` is int (64 bits), float, str, bytes, bool, a class of protobuf messages, or any other type whose values can be kept: a
     dataclass, a model of pydantic, `dict[int, list[Decimal]]` and so on (docs/state.md). If the type is dict or list, or is
     omitted, each value keeps the type that it was stored with.
 
     When the type changes, `renamed` maps the current names of fields and classes to their former names. `type_version` is the
-    program's own version number of the type, and `migrate` converts older values to the current type. Its parameter is annotated
-    with the old type:
+    program's own version number of the type, and `migrate` converts older values to the current type. The parameter of `migrate`
+    must be annotated with the old type:
 
         def in_euros(cents: int) -> float:
             return cents / 100
 
         ValueStateDescriptor("total", float, type_version=1, migrate=in_euros)
 
-    `migrate={0: from_first, 1: from_second}` names a function for each older version. Keep them as long as old values may exist.
-    Each old value is converted when it is read, and written again when it changes."""
+    `migrate={0: from_first, 1: from_second}` names a function for each older version. Keep these functions for as long as old
+    values may exist. Each old value is converted when it is read, and written again when it changes."""
 
     name: str
     type: Any = None
@@ -132,8 +132,8 @@ class ListStateDescriptor(StateDescriptor):
 
 @dataclasses.dataclass(frozen=True)
 class MapStateDescriptor(StateDescriptor):
-    """Declares a map per key of the stream. `type` is the type of its values, and `key_type` is str, bytes, int, float or
-    bool. An entry has at most 128 KiB."""
+    """Declares a map per key of the stream. `type` is the type of its values, and `key_type` is str, bytes, int, float or bool.
+    An entry may be at most 128 KiB."""
 
     key_type: Any = str
     kind = job.STATE_KIND_MAP
@@ -152,7 +152,7 @@ class MapStateDescriptor(StateDescriptor):
 
 @dataclasses.dataclass(frozen=True)
 class ReducingStateDescriptor(StateDescriptor):
-    """Declares a state that combines all values that are added with `reduce(a, b)`."""
+    """Declares a state that uses `reduce(a, b)` to combine all the values added to it."""
 
     reduce: Callable[[Any, Any], Any] = None  # type: ignore[assignment]
     kind = job.STATE_KIND_REDUCING

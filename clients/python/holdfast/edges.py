@@ -144,7 +144,7 @@ class EdgeWithdrawals(Output):
 
 class EdgeStage(Stage):
     """The stage at which values leave for another subtask. It handles whole batches, because a record's output is known before
-    the second step.
+    the second processing step.
     """
 
     keyed_by_origin = False
@@ -207,7 +207,7 @@ class EdgeStage(Stage):
         return []
 
     def reach(self, start: int, stop: int) -> int:
-        """Returns the end of the records that fill one batch. It includes at least one record."""
+        """Returns the end index of the records that fill one batch. The range includes at least one record."""
         last = self._fit(bisect_left(self.records, start))
         return stop if last >= len(self.records) else min(max(self.records[last], start + 1), stop)
 
@@ -244,7 +244,7 @@ class EdgeStage(Stage):
             blame(error, uid)
             raise
 
-    # Each of these has a version for all values of a batch, which may fail on one of the values, and a version for a single value
+    # Each function below has two versions: one for a whole batch, which may fail on one of the values, and one for a single value
 
     def _all_keys(self, values: list[Any]) -> list[Any]:
         keys = self.operator.keys.select(self.selector, values)  # type: ignore[arg-type]

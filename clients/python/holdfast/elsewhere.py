@@ -21,7 +21,7 @@ def leave(
     env: Graph, inputs: Iterable[Input], uid: str, takes: Any, gives: Any, states: Iterable[StateDescriptor], key_type: Any,
     timers: bool,
 ) -> tuple[Node, Input]:
-    """Adds the operator. Returns it, together with the input for the operator that continues with its values."""
+    """Adds the operator. Returns it, together with the input for the downstream operator."""
     there, back = Abroad(uid, takes), Abroad(uid, gives)
     types = job.Elsewhere(input_type=there.name, output_type=back.name)
     spec = job.Operator(elsewhere=types, states=[*(state.proto() for state in states), *(timer_states() if timers else ())])
@@ -32,7 +32,7 @@ def leave(
 
 
 def _keyed(uid: str, given: Input, key_type: Any) -> Input:
-    """Makes keys that the other program can read."""
+    """Converts keys to a form that the other program can read."""
     type_ = key_type or TYPES.get(given.key_type)
     if type_ is None:
         what = "which needs the type of the keys: pass key_type=, such as key_type=str"

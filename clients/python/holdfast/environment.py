@@ -35,7 +35,7 @@ from .through import Ends, align, check_topics, strategies
 from .uids import judge, numbered, renamed
 from .watermarks import WatermarkStrategy, tell_time
 
-CONNECTOR_INTERVAL = 10_000  # the ms between checkpoints for a job whose connectors need checkpoints and that sets no interval
+CONNECTOR_INTERVAL = 10_000  # the default checkpoint interval, in ms, for a job whose connectors need checkpoints
 
 log = logging.getLogger("holdfast")
 
@@ -88,10 +88,10 @@ class StreamExecutionEnvironment(Settings):
     def from_source(self, source: Any, deserializer: Any = None, uid: str = "") -> DataStream:
         """Starts a stream with the records of a KafkaSource, a FileSource, a ConnectorSource or a CursorSource.
 
-        For a source with a format, the second argument is the class of its rows, such as a dataclass; without it they are dicts.
-        For other topics, the second argument turns a confluent_kafka.Message into a value; by default the values are the text of
-        the records. `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source. The
-        default is "source"; a further source with a format is named after its first topic or path."""
+        For a source with a format, the second argument is the class of its rows, such as a dataclass; by default the rows are
+        dicts. For other topics, the second argument turns a confluent_kafka.Message into a value; by default the values are the
+        text of the records. `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source.
+        The default uid is "source"; an additional source with a format is named after its first topic or path."""
         if isinstance(source, (str, os.PathLike, list)):
             raise JobProgramError(
                 f"{source!r:.100} is not a source: use FileSource(path, format), KafkaSource or from_collection"
@@ -124,7 +124,7 @@ class StreamExecutionEnvironment(Settings):
         return next(name for name in _numbered(uid) if name not in taken)
 
     def note(self, text: str) -> None:
-        """Keeps a warning for the log of `execute`."""
+        """Stores a warning for `execute` to log."""
         self._notes.append(text)
 
     def job_spec(self, name: str, letter_sinks: bool = True) -> job.JobSpec:
@@ -261,7 +261,7 @@ class StreamExecutionEnvironment(Settings):
 
     def stop(self) -> None:
         """Ends `execute`, which raises StoppedError in its thread after the current record; the job waits for another process.
-        Any thread may call it, also before `execute` has begun. `execute` may be called again after that."""
+        Any thread may call this method, even before `execute` has begun. `execute` may be called again after that."""
         self._stopped.set()
 
 
@@ -274,8 +274,8 @@ def _built_ins(spec: job.JobSpec) -> list[str]:
 
 
 def _key_groups(node: Node) -> int:
-    """Returns the max parallelism that the program has set for the last keyed operator up to this one, with which `final` may
-    share a chain, or 0."""
+    """Returns the max parallelism that the program has set for the nearest keyed operator at or upstream of this one, or 0.
+    `final` may share a chain with that operator."""
     while node.inputs and not node.keyed():
         node = node.inputs[0].node
     return node.max_parallelism

@@ -38,7 +38,7 @@ class StateError(HoldfastError):
 
 
 class TooLargeError(StateError):
-    """A key, a value or a record is above the limit of the cluster."""
+    """A key, a value or a record exceeds the cluster's size limit."""
 
 
 class UnreadableError(HoldfastError, ValueError):
@@ -71,13 +71,13 @@ def blame(error: BaseException, operator: str) -> None:
 
 
 def culprit(error: BaseException, operator: str) -> str:
-    """Returns the operator that was blamed for an error, or else the given one. The note stays on the error."""
+    """Returns the operator that was blamed for an error, or else the given operator. The error keeps its blame note."""
     return error.__dict__.get("_holdfast_operator", operator)
 
 
 def blamed(error: BaseException, operator: str) -> str:
-    """Returns the operator that was blamed for an error, or else the given one. It removes the note, because a program may raise
-    the same object twice.
+    """Returns the operator that was blamed for an error, or else the given operator. Also removes the blame from the error,
+    because a program may raise the same object twice.
     """
     return error.__dict__.pop("_holdfast_operator", operator)
 
@@ -85,9 +85,9 @@ def blamed(error: BaseException, operator: str) -> str:
 class ExecutionError(HoldfastError, SystemExit):
     """The base of the errors that `execute` raises after it has submitted the job.
 
-    It is also a SystemExit: a program that does not catch it ends with the exit status `code`, and with one line in the log
-    instead of a traceback. asyncio ends its event loop with a SystemExit, so a coroutine that awaits `execute` in another
-    thread has to catch it."""
+    This error is also a SystemExit: a program that does not catch it ends with the exit status `code`, and with one line in the
+    log instead of a traceback. asyncio ends its event loop with a SystemExit, so a coroutine that awaits `execute` in another
+    thread has to catch this error."""
 
     def __init__(self, text: str, code: int = 1) -> None:
         super().__init__(text)
@@ -168,7 +168,7 @@ def reason_name(reason: int) -> str:
 
 
 class Details:
-    """The details of this protocol in a gRPC status. `reason` is empty if the transport produced the status."""
+    """The Holdfast error details in a gRPC status. `reason` is empty if the transport produced the status."""
 
     def __init__(self, error: Any) -> None:
         self.code: grpc.StatusCode = error.code()

@@ -21,7 +21,7 @@ from .timers import END_OF_TIME
 from .workingcopy import Request, Table
 
 TELL_EVERY = 0.1  # the minimum seconds between two SourceTimes
-MOST_AHEAD = 4096  # how many times are kept for a lagging source that follows a sink
+MOST_AHEAD = 4096  # how many announced times are kept for a lagging source that follows a sink
 
 
 class DueRequest(Request):
@@ -63,7 +63,7 @@ class SourceTimes:
         self.last = self._told_last = False  # every record of the source is processed
         self._told_at = 0.0
         self._loads = task.is_table  # reports nothing until the table is read, so that its join waits
-        self.paused = False  # it is too far ahead of its alignment group (15.7)
+        self.paused = False  # the source is too far ahead of its alignment group (15.7)
         self._ahead: deque[Ahead] = deque()
 
     def take(self, mark: pb.Watermark) -> None:

@@ -39,10 +39,10 @@ from .sourceplan import SourcePlan
 from .version import __version__
 
 SUBMIT = "/holdfast.v1.JobService/Submit"
-SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # seconds until a call times out, and until the silence is logged
+SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # seconds until a call times out, and seconds until the silence is logged
 POLL = 0.1  # s
 JOIN_WITHIN = 3.0  # s that `execute` waits for all remaining threads, in which user code may hang
-SUPERSEDED = "SUPERSEDED"  # another release has the job
+SUPERSEDED = "SUPERSEDED"  # another release owns the job
 MIN_STAND_BY, MAX_STAND_BY = 5.0, 15.0  # seconds between requests; a minute of silence counts as gone
 MESSAGE_BYTES = 4 << 20
 COLLECT_EVERY = 50_000
@@ -79,9 +79,9 @@ _garbage = Garbage()
 
 
 class Execution:
-    """Runs one call of `execute`, and belongs to the calling thread. That thread checks for a signal every POLL. The signal
-    handler can interrupt it anywhere, even while it holds a lock, so the handler only notes the signal. Other threads set
-    `stopped`."""
+    """Runs one call of `execute`, and belongs to the calling thread. That thread checks for a signal every POLL seconds. The
+    signal handler can interrupt the thread anywhere, even while the thread holds a lock, so the handler only records the signal.
+    Other threads set `stopped`."""
 
     def __init__(self, nodes: Nodes, program: Program, slots: int, parallelism: int, stopped: threading.Event) -> None:
         """`slots` is 0 if the program runs as many slots as the job needs. If the node does not report that number, the program
@@ -91,10 +91,10 @@ class Execution:
         self._signals, self.job_id = Signals(), ""
         self._release = ""  # set for a program that attaches to a job
         self._logged = -LOG_EVERY
-        # gets the existing job with this name, before submission
+        # called before submission with the existing job of this name
         self.look: Callable[[job.JobDescription | None], None] | None = None
-        self.note_ends: Callable[[job.JobDescription], bool] = lambda _: False  # gets the job periodically; True means poll soon
-        self.hint: Callable[[str], str] = lambda uid: ""  # gets the uid of an operator that a new version lacks
+        self.note_ends: Callable[[job.JobDescription], bool] = lambda _: False  # called with each polled job; True: poll soon
+        self.hint: Callable[[str], str] = lambda uid: ""  # called with the uid of an operator that a new version lacks
         self.on_nodes = SourcePlan()
         self.committed: list[CommittedSink] = []
         self._readiness, self._log_lines = Readiness(), LogLines()
@@ -102,8 +102,8 @@ class Execution:
         self._process = os.environ.get("HOLDFAST_PROCESS_ID") or uuid.uuid4().hex
 
     def run(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None] = lambda _: None) -> None:
-        """Returns when the job has FINISHED, and raises an ExecutionError for any other outcome. `accept` gets the specification
-        as the cluster has stored it, before any work starts."""
+        """Returns when the job has FINISHED, and raises an ExecutionError for any other outcome. Before any work starts, `accept`
+        is called with the specification that the cluster has stored."""
         self._submitted_release = request.release
 
         def work() -> None:
@@ -113,7 +113,7 @@ class Execution:
         self.attended(work)
 
     def attended(self, work: Callable[[], None]) -> None:
-        """Does the work of `execute`, while signals are noted and probes answered."""
+        """Does the work of `execute`. Meanwhile, signals are recorded and readiness probes are answered."""
         if getattr(multiprocessing.current_process(), "_inheriting", False):
             raise JobProgramError(
                 "execute was called while multiprocessing imported the program in a child process, which would join the job "
@@ -257,7 +257,9 @@ class Execution:
     def _run_slots(
         self, job_id: str, spec: job.JobSpec, count: int, program: Program | None = None, sources: simple.Plan | None = None
     ) -> None:
-        """Runs every slot until one of them learns that the job has ended. Meanwhile a node runs the sources of the plan."""
+        """Runs every slot until one of them learns that the job has ended. Meanwhile, a node runs the sources that the plan
+        lists.
+        """
         theirs = {step.uid for step in self.on_nodes.steps} | {one.uid for one in spec.operators if one.HasField("elsewhere")}
         hello = pb.Hello(
             protocol_version=1, client_name="holdfast-python", client_version=__version__, job_id=job_id,

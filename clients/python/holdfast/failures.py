@@ -21,31 +21,31 @@ from .policies import RecordErrors
 from .sinks import Output, ProducerRecord
 
 PACKAGE = os.path.dirname(__file__)
-PREFIX = "__holdfast.errors."  # the prefix of the headers of a dead letter
+PREFIX = "__holdfast.errors."  # the prefix of a dead letter's header names
 SAID = "topic", "partition", "offset", "operator"  # the details of a failure that go into a dead letter's headers
-ERROR_BYTES = 8 << 10  # the limit on error text for the host
+ERROR_BYTES = 8 << 10  # the size limit of error text sent to the host
 PIECE_BYTES, ERROR_CHARACTERS, STACK_CHARACTERS = 100, 2000, 8 << 10
-LETTER_BYTES = 256 << 10  # the limit on the key and the value of a dead letter row
+LETTER_BYTES = 256 << 10  # the size limit of a dead letter row's key and value
 ENVELOPE_BYTES = 32  # the maximum overhead of a message around a report
 WINDOW = 60.0  # seconds over which the share of failures is counted
-JUDGED_FROM = 100  # failures in a window before their share is checked
+JUDGED_FROM = 100  # the failures a window needs before their share is checked
 LOG_LINES, LOG_WINDOW = 10, 10.0  # at most this many lines about skipped records, in this many seconds
 
 log = logging.getLogger("holdfast")
 
 
 class Moved(NamedTuple):
-    """Describes a record from another subtask for messages."""
+    """Describes a record from another subtask, for use in error messages."""
 
     origin: str  # the operator that emitted it
-    place: Place | None  # the record of a source that it comes from
+    place: Place | None  # the source record that it derives from
     key: Any  # None: it has none
     value: Any
     record: Any = None  # the record itself, if it came straight from a source on the nodes
 
 
 class Unit(NamedTuple):
-    """A result of a window, a pair of a join, or a timer on which user code has failed."""
+    """A window result, join pair or timer on which user code has failed."""
 
     kind: str  # window, pair, result, value or timer
     origin: str  # the operator that it belongs to
@@ -53,7 +53,7 @@ class Unit(NamedTuple):
     what: str  # for people
     content: dict[str, Any]  # the content of its dead letter, apart from the key
     timestamp: int
-    number: int = 0  # how many units of the attempt had succeeded before it
+    number: int = 0  # how many of the attempt's units succeeded before this one
 
     def __str__(self) -> str:
         return f"{self.what} for the key {self.key!r:.100}"
@@ -70,7 +70,7 @@ class Letters(Protocol):
 
 
 class Failed(NamedTuple):
-    """Why a record failed, and in the code of which operator."""
+    """The cause of a record's failure, and the operator whose code failed."""
 
     error: BaseException
     operator: str
@@ -119,7 +119,7 @@ def _shown(letter: str) -> str:
 
 
 def _piece(value: Any) -> str:
-    """Returns the beginning of a value of the program, for a message."""
+    """Returns the beginning of a user value, for an error message."""
     try:
         whole = repr(value)
     except Exception:
@@ -133,8 +133,8 @@ def _value(value: bytes | None) -> str:
 
 
 def message(record: Any, why: Failed, of: int = 1) -> str:
-    """Returns a message with the record's position, the error, and the beginning of its value. `of` is the number of records that
-    were processed together.
+    """Returns a message with the record's position, the error, and the beginning of the record's value. `of` is the number of
+    records that were processed together.
     """
     more = f" (one of {of} records that were taken at a time)" if of > 1 else ""
     if isinstance(record, Unit):
@@ -152,7 +152,7 @@ def message(record: Any, why: Failed, of: int = 1) -> str:
 
 
 def metadata(record: Any, why: Failed) -> dict[str, str]:
-    """Returns the same information as key-value pairs for programs."""
+    """Returns the same information as `message`, as machine-readable key-value pairs."""
     if isinstance(record, Unit):
         return {"from": record.origin, "operator": why.operator, "key": _piece(record.key)}
     if isinstance(record, Moved):
@@ -208,7 +208,7 @@ def dead_letter_row(record: Any, why: Failed, job: str) -> dict[str, Any]:
 
 
 def _json(value: Any) -> bytes:
-    """Returns a value of the program as plain JSON. A part that JSON cannot represent is written as Python shows it."""
+    """Returns a user value as plain JSON. A part that JSON cannot represent is written as Python shows it."""
     try:
         return msgspec.json.encode(value, enc_hook=_fields)
     except Exception:  # such as a dict with tuples as keys
@@ -224,7 +224,7 @@ def _fields(value: Any) -> Any:
 
 
 def _octets(value: Any) -> bytes | None:
-    """Encodes a value of the program for a dead letter: text and bytes as they are, and everything else as Python shows it."""
+    """Encodes a user value for a dead letter: text and bytes as they are, and everything else as Python shows it."""
     if value is None or isinstance(value, bytes):
         return value
     return (value if isinstance(value, str) else repr(value)).encode(errors="replace")
@@ -267,7 +267,7 @@ class Tolerance:
         self.units = 0  # successful units other than records
         self._batch = self._next = 0  # the numbers of the batch's first record, and of the record after the newest failure
         self._row = self._unit_row = self._failed_units = self._units_before = 0
-        self._samples: deque[tuple[float, int, int]] = deque()  # a time, with the units and failures before it
+        self._samples: deque[tuple[float, int, int]] = deque()  # a time, with the counts of units and failures before it
         self._log_begins, self._logged = -LOG_WINDOW, 0
 
     def policy(self, error: BaseException, operator: str) -> Policy:
@@ -278,7 +278,7 @@ class Tolerance:
         return FAIL
 
     def passes_over(self, error: BaseException, operator: str) -> bool:
-        """Reports whether the job continues without a unit that has failed in this operator, or in the one that the error names.
+        """Reports whether the job skips a unit that has failed in this operator, or in the operator that the error blames.
         """
         return not isinstance(error, Failure) and self.policy(error, culprit(error, operator)).errors.passes_over()
 
@@ -295,14 +295,14 @@ class Tolerance:
             self._samples.append((now, done + self.units + self._failed_units, self.count))
 
     def too_many(self, failed: dict[int, Failed], index: int) -> bool:
-        """Reports whether too many records in a row have failed up to this one. If so, user code is not called for the remaining
-        records.
+        """Reports whether too many records in a row have failed up to this record. If so, user code is not called for the
+        remaining records.
         """
         first = index - self._bounds.in_a_row
         return first in failed and all(i in failed for i in range(first, index))
 
     def take(self, index: int, record: Any, why: Failed) -> None:
-        """Counts a failed record of the batch and passes it on, unless it exceeds the limit."""
+        """Counts a failed record of the batch and passes it on, unless the failure limit is exceeded."""
         number = self._batch + index
         self._row = self._row + 1 if number == self._next else 1
         self._next, self.count = number + 1, self.count + 1
@@ -362,8 +362,8 @@ def wire_text(text: str) -> str:
 
 
 def failure(error: BaseException, record: Any = None, together: int = 1) -> pb.Failed:
-    """Converts an error into a failure of the attempt. It names the record that caused the error, or the first of the records
-    that were processed together.
+    """Converts an error into a failure of the attempt. The failure names the record that caused the error, or the first of the
+    records that were processed together.
     """
     if isinstance(error, Failure):
         return failed(error.failure_class, error.reason, str(error), error.metadata)
@@ -381,7 +381,7 @@ def failure(error: BaseException, record: Any = None, together: int = 1) -> pb.F
 
 
 def fitted(report: pb.Failed, message_bytes: int) -> pb.Failed:
-    """Cuts the end off the stack of a report that would not fit into a message."""
+    """Truncates a report's stack trace if the report would not fit into a message."""
     excess = report.ByteSize() + ENVELOPE_BYTES - message_bytes
     if excess > 0 and "stack" in report.error.metadata:
         report.error.metadata["stack"] = report.error.metadata["stack"].encode()[:-excess].decode(errors="ignore")

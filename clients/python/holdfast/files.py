@@ -23,13 +23,13 @@ def _url(path: Path) -> str:
 
 
 class FileSource(ConnectorSource):
-    """Reads the rows of a file, of all files below a directory, or of those that match a pattern, each file once:
+    """Reads rows from one file, from all files below a directory, or from the files that match a pattern. Each file is read once:
 
         orders = env.from_source(FileSource("data/orders/*.csv", Csv(), event_time="at"), Order)
 
-    A path without a scheme is relative to the working directory. It must be below the nodes' connector.allowed-roots. The source
-    ends when it finds no more files, unless `watch` says how often to look for new ones. `event_time` names the column with the
-    timestamp of each record."""
+    A path without a scheme is relative to the working directory. The path must be below the nodes' connector.allowed-roots. The
+    source ends when it finds no more files, unless `watch` says how often to look for new ones. `event_time` names the column
+    with the timestamp of each record."""
 
     def __init__(
         self, paths: Path | Iterable[Path], format: Format, *, watch: Duration | str | None = None,
@@ -43,8 +43,8 @@ class FileSource(ConnectorSource):
 class FileSink(ConnectorSink):
     """Writes dataclasses or dicts to files in a directory, exactly once. It can also take dead letters.
 
-    `partition_by` creates subdirectories for columns or functions of time, such as ["country", "hour(at)"]. Rows wait until they
-    amount to `file_size` (128 MiB), for at most `rollover` (5 minutes), or until the job ends."""
+    `partition_by` creates subdirectories for columns or functions of time, such as ["country", "hour(at)"]. Rows are buffered
+    until they reach `file_size` (128 MiB), until `rollover` (5 minutes) has passed, or until the job ends."""
 
     def __init__(
         self, directory: Path, format: Format, *, partition_by: str | Sequence[str] | None = None,

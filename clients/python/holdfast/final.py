@@ -1,4 +1,4 @@
-"""The operator behind `final()`, which is also added before sinks that append (rules U5 and U6 of docs/model/README.md)."""
+"""The operator that implements `final()`. It is also added before append-only sinks (rules U5 and U6 of docs/model/README.md)."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from .timers import TimeDomain
 from .totals import moment
 
 PASSED_ON, REVISES = 1, 2
-"""Flags in the first byte of a held value. The first marks a value that was emitted because its maximum wait expired, and no data
-follows it. The second is set if an earlier version was emitted."""
+"""Flags in the first byte of a held value. The first flag marks a value that was emitted because its maximum wait expired; no
+data follows that flag. The second flag is set if an earlier version was emitted."""
 WAIT = "wait:"  # a timer prefix, followed by the time of the values whose wait has expired
 DEFAULT_MAX_IDLE_LAG = 300_000  # ms
 
@@ -95,7 +95,7 @@ class Final(Builtin):
             self._release(held)
 
     def _release(self, held: list[Input]) -> None:
-        """Emits held values. Each is a unit that can fail separately."""
+        """Emits held values. Each value is a unit that can fail separately."""
         for kept in held:
             if kept.data[0] != PASSED_ON:
                 self._run(self._operator, self._describe, self._release_one, kept)

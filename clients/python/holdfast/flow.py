@@ -16,16 +16,16 @@ Take = Callable[[Withdrawal], None]
 
 @dataclasses.dataclass
 class Flow:
-    """Holds the facts about the provisional results around one operator, as derived from the graph."""
+    """Describes the provisional results that enter and leave one operator, as derived from the graph."""
 
     definition: job.OperatorDefinition | None = None  # of a window or a join
     opaque: bool = False  # its function has state or is asynchronous, so it cannot withdraw its output
     takes_withdrawals: bool = False
     provisional: frozenset[int] = frozenset()  # the arguments, as `Input` counts them, whose values can be provisional
-    lag: int = 0  # ms after data time during which upstream operators may change an input
+    lag: int = 0  # how many ms past data time upstream operators may change an input
     own_lag: int = 0  # the same limit for this operator's own results
     stamps: bool = False  # an operator downstream needs the stamps of its output
-    feeds_event_time: bool = False  # its output can reach a window or a join that goes by event time
+    feeds_event_time: bool = False  # its output can reach an event-time window or join
 
 
 def _kind(node: Any) -> Any:
@@ -65,7 +65,7 @@ def is_provisional(given: Any) -> bool:
 
 
 def plan(node: Any, strict: bool) -> None:
-    """Works out which inputs of an operator are provisional. The inputs must have been planned."""
+    """Determines which inputs of an operator are provisional. The inputs must already have been planned."""
     flow, definition = node.flow, node.flow.definition
     for given in node.inputs:
         given.provisional = is_provisional(given)
@@ -77,14 +77,14 @@ def plan(node: Any, strict: bool) -> None:
         return
     flow.takes_withdrawals = _closes_by_event_time(definition) or not definition.HasField("windows")
     flow.own_lag = min(definition.allowed_lateness_ms, MOST_LAG)
-    expects_provisional = flow.provisional or node.built_in is not None  # the nodes expect that of every input
+    expects_provisional = flow.provisional or node.built_in is not None  # the nodes expect every input to be provisional
     if definition.windows.gap_ms and _closes_by_event_time(definition) and (not strict or expects_provisional):
         flow.own_lag += 1  # a value that comes right after a session's last millisecond still joins it
 
 
 def route(nodes: Sequence[Any]) -> None:
     """Finds the inputs whose stamps a later operator needs. Count windows and processing-time windows need stamps to distinguish
-    a new result from a revision that has passed a keyed function."""
+    a new result from a revision that has passed through a keyed function."""
     for node in reversed(nodes):
         flow = node.flow
         flow.stamps = any(given.stamped for _, given in node.consumers)
@@ -95,7 +95,7 @@ def route(nodes: Sequence[Any]) -> None:
 
 
 def notice(nodes: Sequence[Any], strict: bool) -> str:
-    """Returns a warning about the first operator that can get provisional results and cannot take them back, or ""."""
+    """Returns a warning about the first operator that can receive provisional results but cannot withdraw them, or ""."""
     early = any(node.flow.definition is not None and node.flow.definition.early_results_ms for node in nodes)
     for node in nodes:
         flow = node.flow
@@ -112,7 +112,7 @@ class Routes:
     """The paths of withdrawals through a chain."""
 
     def __init__(self) -> None:
-        self.takers: dict[str, Take] = {}  # by the uids of operators; they are called without a current key
+        self.takers: dict[str, Take] = {}  # keyed by operator uid; called without a current key
         self._from: defaultdict[str, list[Take]] = defaultdict(list)
 
     def add(self, uid: str, take: Take) -> None:

@@ -1,4 +1,6 @@
-"""The formats of files and topics. A format is only a set of properties: the nodes validate them, decode and encode."""
+"""The formats of files and topics. A format is only a set of properties: the nodes validate the properties, and do the decoding
+and encoding.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,7 @@ Properties = Mapping[str, Any] | None
 
 
 def properties_of(options: Mapping[str, Any], more: Properties = None) -> dict[str, str]:
-    """Returns options as text, without those that are None."""
+    """Converts options to strings, and omits the options that are None."""
     return {name: _text(name, value) for name, value in {**options, **(more or {})}.items() if value is not None}
 
 
@@ -55,10 +57,10 @@ def _columns(columns: str | type | None) -> str | None:
 class Csv(Format):
     """CSV files with a header.
 
-    `columns` is a class, or a text in the notation of Flink SQL: "id BIGINT NOT NULL, amount DECIMAL(12,2)". Without it, a source
-    converts the text by the fields of the stream's class. `time_zone` is the zone of times without an offset, and `date_order`
-    (DMY, MDY or YMD) says how to read 01/02/2026. With `escape_formulas`, a sink escapes text that a spreadsheet would otherwise
-    run as a formula."""
+    `columns` is a class, or a string in the notation of Flink SQL: "id BIGINT NOT NULL, amount DECIMAL(12,2)". Without it, a
+    source converts the CSV text according to the fields of the stream's class. `time_zone` is the zone of times without an
+    offset, and `date_order` (DMY, MDY or YMD) says how to read 01/02/2026. With `escape_formulas`, a sink escapes text that a
+    spreadsheet would otherwise run as a formula."""
 
     def __init__(
         self, columns: str | type | None = None, *, delimiter: str | None = None, header: bool | None = None,
@@ -105,8 +107,8 @@ class Text(Format):
 class Registry(Format):
     """Kafka records whose Avro, Protobuf or JSON schema is in a Schema Registry.
 
-    `password` and `token` name secrets of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}. A source reads Avro records
-    with `schema` as the reader's schema. A sink writes with `schema`, or else with the newest schema of its subject."""
+    `password` and `token` refer to secrets stored on the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}. A source reads Avro
+    records with `schema` as the reader's schema. A sink writes with `schema`, or else with the newest schema of its subject."""
 
     def __init__(
         self, url: str, *, user: str | None = None, password: str | None = None, token: str | None = None,

@@ -16,7 +16,7 @@ from .crossing import Typed
 from .errors import UnreadableError
 
 LENGTH, NULL = struct.Struct("<I"), 0xFFFFFFFF
-UNREADABLE = b"\xff"  # this mark replaces a row, and precedes a list of the reason and the input (S27)
+UNREADABLE = b"\xff"  # replaces a row; followed by a list of the reason and the input (S27)
 
 
 class Texts(Typed):
@@ -54,7 +54,7 @@ class Rows(Typed):
             raise
 
     def original(self, batch: pb.OutputBatch, row: int, held: bytes) -> Record:
-        """Returns a record in the form for its dead letter."""
+        """Returns a record in the form that its dead letter needs."""
         return _BareRecord(batch, row, None, held).as_input()
 
 
@@ -69,7 +69,7 @@ def _check_readable(values: list[bytes | None]) -> None:
 
 
 class Records(Typed):
-    """Whole records, for a deserializer of the program or for dead letters."""
+    """Whole records, for a user's deserializer or for dead letters."""
 
     def __init__(
         self, origin: str, deserialize: Callable[[list[Any]], list[Any]], has_rows: bool = False, with_headers: bool = True
@@ -95,7 +95,7 @@ class Records(Typed):
         return self._deserialize(held)
 
     def original(self, batch: pb.OutputBatch, row: int, held: Record) -> Record:
-        """Returns a record in the form for its dead letter."""
+        """Returns a record in the form that its dead letter needs."""
         return held.as_input() if self._has_rows else held
 
 
@@ -136,7 +136,8 @@ class Record:
         return None
 
     def as_input(self) -> Record:
-        """Returns this record of a source with a format. If the node could not read it, the value is the input."""
+        """Returns this record of a source that has a format. If the node could not decode the record, the value is the raw input.
+        """
         *headers, value = self._elements()
         if not value or not value.startswith(UNREADABLE):
             return self

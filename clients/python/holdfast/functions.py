@@ -1,5 +1,5 @@
-"""Functions of a program, with the names of PyFlink. You can always pass a plain function or a coroutine function instead;
-a class adds `open`, which declares state, and `close`."""
+"""The function classes for user code, named as in PyFlink. You can always pass a plain function or a coroutine function instead.
+A class adds `open`, which declares state, and `close`."""
 
 from __future__ import annotations
 
@@ -98,7 +98,9 @@ class RuntimeContext:
         self, name: str, key_type: Any, type: Any, *, type_version: int = 0, migrate: Migrate = None,
         renamed: Mapping[str, str] | None = None,
     ) -> BroadcastState[Any, Any]:
-        """Returns a map that should be the same in all subtasks. After a restore, each subtask gets the copy of one of them."""
+        """Returns a map that should be the same in all subtasks. After a restore, each subtask gets the copy of one earlier
+        subtask.
+        """
         return self._operator.operator_state(name, BROADCAST, (type, type_version, migrate, renamed), key_type)
 
 
@@ -249,7 +251,7 @@ UNCHANGING.add(OutputTag)
 
 
 class KeyedBatch:
-    """Values of a keyed stream, in their order, and their keys: two lists of the same length, which is at least 1."""
+    """The values of a keyed stream, in stream order, and their keys. The two lists have the same length and are never empty."""
 
     __slots__ = ("values", "keys")
 
@@ -279,7 +281,7 @@ class AggregateFunction:
         raise NotImplementedError
 
     def add(self, value: Any, accumulator: Any) -> Any:
-        """Returns the accumulator with one more value added."""
+        """Adds a value to the accumulator and returns the updated accumulator."""
         raise NotImplementedError
 
     def get_result(self, accumulator: Any) -> Any:

@@ -1,4 +1,4 @@
-"""The time of each operator of a chain, measured by sampling the stack of its thread (docs/protocol.md, 18.3)."""
+"""The time spent in each operator of a chain, measured by sampling the stack of the chain's thread (docs/protocol.md, 18.3)."""
 
 from __future__ import annotations
 
@@ -12,25 +12,28 @@ from typing import Any
 
 from ._proto import probe_pb2 as probe
 
-SAMPLE_EVERY = 0.037  # seconds; a prime number of ms avoids keeping step with user timers
+SAMPLE_EVERY = 0.037  # seconds; a prime number of ms avoids syncing with user timers
 WINDOW = 2.0  # seconds over which a share is computed
 
 _sampling = threading.Lock()
 
 
 class FunctionTimes:
-    """The times of one attempt. It is created in the processing thread, and sampled by another thread."""
+    """The time spent in each operator of one attempt. This object is created in the processing thread, and sampled by another
+    thread.
+    """
 
     def __init__(self) -> None:
         self.thread = threading.get_ident()
-        self._owners: dict[int, tuple[CodeType, str]] = {}  # by the id of the code, since copies of code are equal
+        self._owners: dict[int, tuple[CodeType, str]] = {}  # keyed by code object id, since copies of code are equal
         self._spent: dict[str, float] = {}
         self._since = self._sampled = time.monotonic()
         self.shares: list[probe.FunctionTime] = []  # of the last window
 
     def marked(self, function: Any, uid: str) -> Any:
-        """Returns a copy of a function whose time counts for an operator. The copy has a code object of its own, which identifies
-        its frames, so a call costs nothing more. Other callables are returned unchanged, and count for their caller."""
+        """Returns a copy of a function whose running time is charged to an operator. The copy has its own code object, which
+        identifies its frames, so calls have no extra cost. Other callables are returned unchanged, and their time is charged to
+        their caller."""
         if isinstance(function, MethodType):
             return MethodType(self.marked(function.__func__, uid), function.__self__)
         if not isinstance(function, FunctionType):

@@ -27,7 +27,7 @@ class Gap(NamedTuple):
 
 
 def find(split: pb.Split, log: Log) -> Gap | None:
-    """Compares the start of a split with the current log. A detail is compared only if both sides know it."""
+    """Compares the start of a split with the current log. A field is compared only if it is known on both sides."""
     offset = split.start_offset
     ids = bool(split.topic_id and log.topic_id)
     other_cluster = bool(split.cluster_id and log.cluster_id) and split.cluster_id != log.cluster_id

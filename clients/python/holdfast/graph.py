@@ -95,7 +95,7 @@ class Node:
             mine.node.consumers.append((self, mine))
 
     def apart(self) -> bool:
-        """Reports whether the program wants the operator to start a chain."""
+        """Reports whether the program has asked for the operator to start a new chain."""
         return self.starts_chain or not self.takes_letters and any(given.node.ends_chain for given in self.inputs)
 
     def keyed(self) -> bool:
@@ -147,8 +147,8 @@ class Node:
         return {tag: self.connect(task, behind, tag) for tag in tags}
 
     def takes(self, task: Task, slot: int) -> None:
-        """Notes that the values counted in a slot of the totals are an input of this operator. A peek at a sink shows those
-        values.
+        """Records that the values counted in the given slot of the totals are an input of this operator. Peeking at a sink shows
+        those values.
         """
         task.totals.of(self.uid).inputs.append(slot)
         if self.function is None and not self.consumers:
@@ -227,7 +227,9 @@ def heads(nodes: Iterable[Node], parallelism: int) -> list[Node]:
 
 
 def follows_state(node: Node) -> bool:
-    """Reports whether an operator may get its values one by one, because an earlier one of its chain may have effects."""
+    """Reports whether an operator may receive its values one by one, because an earlier operator in its chain may have side
+    effects.
+    """
     while len(node.inputs) == 1 and not node.starts_chain:
         node = node.inputs[0].node
         may_have_state = node.keyed() or hasattr(node.function, "open") or hasattr(node.function, "snapshot_state")
@@ -256,7 +258,7 @@ def source_nodes(node: Node) -> list[Node]:
 
 
 def fan_out_before(node: Node) -> str:
-    """Returns the uid of an operator before this one that may emit several values for one record, or ""."""
+    """Returns the uid of an upstream operator that may emit several values for one record, or ""."""
     seen, left = {node}, [node]
     while left:
         before = [given.node for given in left.pop(0).inputs if given.node not in seen]

@@ -32,7 +32,9 @@ class Inputs(threading.Thread):
             seen = self._seq
 
     def take(self) -> Batch | None:
-        """Returns the next input. Inputs of an attempt that has ended are dropped, and inputs of a future attempt wait for it."""
+        """Returns the next input. Inputs of an attempt that has ended are dropped, and inputs of a future attempt are held until
+        that attempt starts.
+        """
         inputs, token = self._inbox.inputs, self._link.token
         while inputs and inputs[0].fencing_token <= token:
             body = inputs.popleft()
@@ -52,7 +54,7 @@ class Inputs(threading.Thread):
         self._link.send(pb.OperatorMessage(input_processed=pb.InputProcessed(through_input_seq=self._seq)))
 
     def place(self) -> dict[str, int]:
-        """Returns the first record after a cut that is made now (14.5)."""
+        """Returns the position of the first record that would follow a cut made now (14.5)."""
         if self._next < self._count:
             return {"input_seq": self._seq, "input_record": self._next}
         return {"input_seq": self._seq + 1}
@@ -61,7 +63,7 @@ class Inputs(threading.Thread):
         return True
 
     def add(self, splits: Any) -> None:
-        """A chain without a source has no splits."""
+        """Does nothing, because a chain without a source has no splits."""
 
     def commit(self, positions: list[job.Position]) -> None:
         pass

@@ -1,4 +1,4 @@
-"""Logs the problems of a job that only the cluster knows. The program would otherwise wait in silence."""
+"""Logs job problems that only the cluster knows about. The program would otherwise wait in silence."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from .nodes import Nodes
 
 DESCRIBE = "/holdfast.v1.JobService/Describe"
 TIMEOUT = 5.0  # s
-SOON, LATER, SOON_LOOKS = 5.0, 30.0, 6  # seconds between polls at first and later, and the number of early polls
+SOON, LATER, SOON_LOOKS = 5.0, 30.0, 6  # the early and the later poll interval in seconds, and the number of early polls
 
 log = logging.getLogger("holdfast")
 
@@ -55,7 +55,7 @@ class JobReport:
                 found = set(self._problems(description))
                 self._soon = self._note_ends(description)
         except (grpc.RpcError, OSError):
-            return  # the streams of the slots report what is wrong with nodes
+            return  # the slots' streams already report node problems
         for problem in sorted(found - self._told):
             log.warning("%s", problem)
         self._told = found

@@ -38,7 +38,7 @@ OWNED = {
 
 
 class KafkaSource:
-    """Reads one topic, several, or with `topic_pattern` all topics whose whole name matches a regular expression.
+    """Reads one or more topics. With `topic_pattern`, reads all topics whose whole name matches that regular expression.
 
     `properties` are librdkafka's, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
     isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job without
@@ -79,8 +79,8 @@ class KafkaSource:
         self.default_offsets: KafkaOffsetsInitializer | None = None
 
     def as_table(self) -> KafkaSource:
-        """Returns the source for the table of a join, which needs all rows: it starts at the earliest offsets, unless the program
-        has given starting offsets or another auto.offset.reset."""
+        """Returns the source configured as the table of a join. A join needs all rows, so the source starts at the earliest
+        offsets, unless the program has given starting offsets or another auto.offset.reset."""
         reset = RESET.get(self.properties["auto.offset.reset"]) if self._told_reset else "earliest"
         if self.starting_offsets is not None or reset != "earliest":
             return self
@@ -197,7 +197,7 @@ class KafkaSource:
 
     @property
     def has_group(self) -> bool:
-        """Whether the program names a group."""
+        """Whether the program has set a consumer group."""
         return "group.id" in self.properties
 
     @property

@@ -1,4 +1,4 @@
-"""Requests from a Kafka cluster the metadata and offsets that a source needs, and waits while no broker answers."""
+"""Fetches a source's metadata and offsets from a Kafka cluster, and waits while no broker answers."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ from .positions import Split
 T = TypeVar("T")
 Futures = dict[Any, concurrent.futures.Future[Any]]
 
-FIRST_PATIENCE = 2.0  # seconds for the first request; grows up to the configured timeouts
+FIRST_PATIENCE = 2.0  # the first request's timeout in seconds; grows to the configured timeouts
 LOOK_EVERY = 0.05  # s
 MISSING_FOR = 5.0  # seconds until an unknown topic counts as missing, since a new one spreads slowly
 HAS_TOPIC_IDS = libversion()[1] >= 0x02040000  # in older versions, requesting topic ids may crash the process
@@ -108,7 +108,7 @@ class Client:
 
     def close(self) -> None:
         """Destroys the AdminClient in this thread. If it were left to the garbage collector, it could be destroyed in one of its
-        own callbacks or while Python exits, and would then wait for its thread for ever."""
+        own callbacks or while Python exits, and would then wait for its thread forever."""
         with self._using:
             self._closed = True
             self._using.wait_for(lambda: not self._refreshing)
@@ -147,7 +147,7 @@ class Client:
             self.outage.check()
 
     def results(self, futures: Futures) -> dict[Any, Any]:
-        """Returns the results of an AdminClient by their keys. Raises KafkaException if any of them is an error."""
+        """Returns the results of an AdminClient as a dict by key. Raises KafkaException if any of them is an error."""
         found = {}
         for key, future in futures.items():
             while not future.done():
@@ -242,8 +242,8 @@ class Client:
         return {(p.topic, p.partition): answer for p, answer in answers.items()}
 
     def _listed(self, topic: str, answer: concurrent.futures.Future[Any]) -> None:
-        """An AdminClient keeps asking the leaders that it remembers, with their epochs, whatever they answer. After an election,
-        it would fail for a quarter of an hour. Requesting the topic's metadata makes it learn the new leaders."""
+        """An AdminClient keeps using its cached leaders and epochs, whatever errors the brokers return. After an election, it
+        would fail for a quarter of an hour. Requesting the topic's metadata makes it learn the new leaders."""
         failed = answer.exception() is not None or answer.result().offset == OFFSET_INVALID
         with self._using:
             if failed and topic not in self._refreshing and not (self.stopped.is_set() or self._closed):
@@ -369,8 +369,8 @@ class Client:
             split.stop_offset = asked.get(name, lasts[name]).at
 
     def compare(self, splits: list[pb.Split], accept_gap: bool = False) -> None:
-        """Checks that the records from the start offsets on still exist. Raises an error for a gap or, if the gap was accepted,
-        starts the split after it."""
+        """Checks that the records at and after the start offsets still exist. Raises an error for a gap. If the gap was accepted,
+        starts the split after the gap instead."""
         topics = self.look_at(dict.fromkeys(split.topic for split in splits))
         there = [split for split in splits if split.partition < topics[split.topic].partitions]
         firsts, ends = self.offsets(there, OffsetSpec.earliest()), self._ends(there)
@@ -392,7 +392,7 @@ class Client:
                 split.stop_offset = min(split.stop_offset, ends[name].at)
 
     def pass_over(self, missing: list[tuple[pb.Split, gaps.Gap]], accepted: bool) -> None:
-        """Raises an error for the gaps of splits or, if a user has accepted them, starts the splits after them."""
+        """Raises an error for the splits' gaps. If a user has accepted the gaps, starts each split after its gap instead."""
         if missing and not accepted:
             raise gaps.failure(*missing[0], len(missing) - 1)
         for split, gap in missing:
@@ -408,7 +408,7 @@ def topic_id(topic: Any) -> bytes:
 
 
 def patience(properties: Mapping[str, Any]) -> float:
-    """Returns the maximum time for a request, in seconds."""
+    """Returns the timeout of a request, in seconds."""
     for name in ("default.api.timeout.ms", "socket.timeout.ms", "request.timeout.ms"):
         if str(properties.get(name, "")).isdecimal():
             return max(int(properties[name]) / 1000, 0.01)

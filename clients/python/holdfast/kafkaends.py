@@ -67,6 +67,6 @@ class Ends:
             self._known.pop(name, None)
 
     def recent(self, since: float = 0.0) -> dict[Split, int]:
-        """Returns the known high watermarks that are not older than a time.monotonic() value. Any thread may call it."""
+        """Returns the known high watermarks that are no older than the given time.monotonic() value. Any thread may call it."""
         self._wanted, now = True, time.monotonic()
         return {name: end for name, (end, asked, at) in self._known.copy().items() if now - at <= LASTS and asked >= since}

@@ -41,7 +41,8 @@ def connect(make: Callable[[dict[str, Any]], T], config: dict[str, Any], outage:
 class Outage:
     """Logs the outages of one Kafka client: one line at the start, one every minute, and one when Kafka is back.
 
-    librdkafka uses it as its logger and its error_cb. By itself, librdkafka logs every connection attempt, many times a second.
+    librdkafka uses this object as its logger and its error_cb. By itself, librdkafka logs every connection attempt, many times a
+    second.
     """
 
     def __init__(self, where: str) -> None:
@@ -100,7 +101,7 @@ class Outage:
         """Handles a connection error. librdkafka reconnects by itself."""
         if error.code() == KafkaError._AUTHENTICATION:
             self._refused = self._refused or time.monotonic()
-        # _ALL_BROKERS_DOWN says less than the previous error, and also comes without one
+        # _ALL_BROKERS_DOWN is less informative than the preceding error, and can also occur without one
         if error.code() not in (KafkaError._ALL_BROKERS_DOWN, *UNKNOWN):
             self.failed(error.str())
         if self._report is not None:

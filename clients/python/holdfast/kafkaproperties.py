@@ -27,7 +27,7 @@ RENAMED = {
 """Java's and Flink's names for properties that have another name here."""
 
 WITHOUT_EFFECT = {
-    # The serializer and the deserializer are those of the stream.
+    # The stream supplies the serializer and the deserializer.
     "key.deserializer", "value.deserializer", "key.serializer", "value.serializer",
     # Queues, threads and metrics of Java's clients and of Flink's source.
     "auto.include.jmx.reporter", "bootstrap.resolve.timeout.ms", "buffer.memory", "client.id.prefix", "compression.gzip.level",
@@ -103,7 +103,7 @@ def understood(properties: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def accepted(what: str, make: Callable[[dict[str, Any]], Any], config: dict[str, Any]) -> None:
-    """Lets librdkafka validate the properties. That library connects immediately, which does not matter here, and would wait for
+    """Lets librdkafka validate the properties. librdkafka connects immediately, which is harmless here. It would also wait for
     the first token from oauth_cb."""
     try:
         client = make({name: value for name, value in config.items() if name not in (*CALLBACKS, "logger")} | {"log_level": 0})

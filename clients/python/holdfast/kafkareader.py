@@ -48,7 +48,7 @@ class Reader:
         self._watched = time.monotonic()
         self._answers: Futures = {}
         self._passed: dict[Split, int] = {}  # reported offsets before which everything was read
-        self._most = 64  # until it is known how large records are
+        self._most = 64  # a small limit until the record size is known
         self.high_watermarks: dict[Split, int] = {}  # where the splits end, as far as the consumer knows
         self.ends = Ends(client)
         with ExitStack() as opened:
@@ -198,8 +198,8 @@ class Reader:
 
     def confirm(self, positions: list[job.Position], answered: Callable[[], None]) -> Callable[[], bool]:
         """Checks that the positions still belong to the same topics. Any thread may call it. The returned function reports True
-        once that is confirmed. If the topics have changed, it never does, and `watch` reports the change. There is no wait while
-        Kafka is down, nor for a bounded source, which is not watched to its end."""
+        once the check has succeeded. If the topics have changed, the function never reports True, and `watch` reports the change.
+        Confirmation is not awaited while Kafka is down, nor for a bounded source, which is not watched to its end."""
         ids = {position.topic: position.topic_id for position in positions if position.topic_id}
         answers = {} if self._bounded or self._client.outage.on else self._client.describe(ids, CONFIRM_WITHIN)
         for answer in answers.values():
@@ -252,7 +252,9 @@ class Reader:
         self._pending = positions
 
     def serve(self) -> None:
-        """Carries out the requests of other threads. They cannot use the consumer themselves, because a poll holds its lock."""
+        """Carries out the requests of other threads. Those threads cannot use the consumer themselves, because a poll holds the
+        consumer's lock.
+        """
         positions, self._pending = self._pending, None
         if positions and self._commits:
             partitions = [TopicPartition(p.topic, p.partition, p.next_offset) for p in positions]

@@ -68,7 +68,7 @@ class KafkaSink:
         self._topics, self._guarantee = [topic, *topics], guarantee
         self._properties = texts(properties, rename=guarantee is not DeliveryGuarantee.EXACTLY_ONCE)
         self.managed = False  # the topics exist only for this job, and are deleted with its state
-        self._partitioners: dict[str, str] = {}  # by the uids of the operators that write here
+        self._partitioners: dict[str, str] = {}  # keyed by the uid of each operator that writes here
 
     def spec(self) -> job.SinkSpec:
         """Returns the sink's part of the job's specification."""
@@ -132,7 +132,7 @@ class KafkaSink:
         self._partitioners[uid] = spec.properties.get("partitioner", FORMER_PARTITIONER)
 
     def row_serializer(self, convert: Callable[[Any], Any] | None) -> Callable[[Any], ProducerRecord]:
-        """Returns the serializer of a sink with a format. None as a row is a tombstone."""
+        """Returns the serializer of a sink with a format. A row of None becomes a tombstone."""
         raw_keys = self._properties.get("key.format", "raw") == "raw"
 
         def serialize(value: Any) -> ProducerRecord:

@@ -35,7 +35,7 @@ class Writer(Output):
         self.rows: list[ProducerRecord] = []
         self._jobs: SimpleQueue[list[ProducerRecord]] = SimpleQueue()
         self._written = self._produced = 0
-        self._open: dict[int, list[ProducerRecord]] = {}  # unconfirmed records, by the number of the first
+        self._open: dict[int, list[ProducerRecord]] = {}  # unconfirmed records, keyed by the first record's number
         self._refused: Message | None = None  # a record of a batch that is too large for its topic
         self._batch = int(config.get("batch.size", BATCH_BYTES))
         self._error: Exception | None = None
@@ -83,7 +83,7 @@ class Writer(Output):
         self._closed.set()
 
     def _confirmed(self) -> int:
-        """Returns the number of records up to which all are confirmed."""
+        """Returns the number of leading records that have all been confirmed."""
         return min(self._open, default=self._produced)
 
     # In its thread
@@ -102,7 +102,7 @@ class Writer(Output):
                     self._look_for_topic(producer)
                 else:
                     first = self._produced
-                    self._open[first] = records  # first, because another thread asks what is confirmed
+                    self._open[first] = records  # done first, because another thread checks what is confirmed
                     self._produced += len(records)
                     self._produce(producer, first, records)
                 while self._refused is not None and not self._closed.is_set():

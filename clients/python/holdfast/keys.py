@@ -25,7 +25,7 @@ from .typewalk import Types, parts
 
 # Python names of the nodes' types, for messages
 NAMES = {"string": "str", "int64": "int", "float64": "float", "json": "tuples and the like"}
-VOTERS = 16  # records that are taken together to decide the type of the keys
+VOTERS = 16  # how many records are examined to decide the key type
 EXACT = Context(prec=MAX_PREC, Emax=MAX_EMAX, Emin=MIN_EMIN)
 # Adding 0.0 turns -0.0 into 0.0.
 KEY_CODECS = SCALARS | {float: dataclasses.replace(FLOAT64, encode=lambda key: FLOAT64.encode(key + 0.0), column="")}
@@ -162,7 +162,7 @@ def _scalar_base(type_: Any) -> type | None:
 
 
 def _type_of(key: Any) -> type:
-    """Returns the type that a key counts as. The numbers of numpy count as those of Python."""
+    """Returns the type that a key is treated as. numpy numbers are treated as Python numbers."""
     if type(key) in SCALARS:
         return type(key)
     key = of_numpy(key)
@@ -191,7 +191,7 @@ class Keys:
         self._encode: Callable[[Any], Any] = BYTES.encode
         self._decode: Callable[[Any], Any] = BYTES.decode
         self._declared: Any = None
-        self._named: set[type] = set()  # subclasses of the type that are declared, or that the log has named
+        self._named: set[type] = set()  # subclasses of the type that are declared or already logged
 
     def is_known_at_restore(self, checkpoints: bool) -> bool:
         """Reports whether a later attempt knows the type of the keys before it has seen one. A checkpoint records only scalar
@@ -223,7 +223,9 @@ class Keys:
         return self.column(list(map(selector, values)))
 
     def _first(self, selector: Callable[[Any], Any], values: list[Any]) -> list[Any]:
-        """Returns the first keys, and adopts the type that most of them have, so that one odd record does not decide it."""
+        """Returns the first keys, and adopts the type that most of them have, so that one odd record does not decide the key
+        type.
+        """
         keys = []
         for value in values:
             with contextlib.suppress(Exception):  # the error is raised again later, when its record is known

@@ -1,4 +1,4 @@
-"""Metrics of a program's own functions, with the names of PyFlink (docs/observing.md)."""
+"""Metrics for user functions, named as in PyFlink (docs/observing.md)."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Counter:
 
 
 class Gauge:
-    """A function of the program, and its newest result."""
+    """A user function that supplies a metric, and its latest result."""
 
     def __init__(self, function: Callable[[], float]) -> None:
         self._function, self._value = function, math.nan
@@ -92,7 +92,9 @@ class Registry:
         self.truncated = False
 
     def get(self, kind: type[M], uid: str, group: str, name: str, *arguments: Any) -> M:
-        """Returns the metric with a name, and creates it if necessary. A metric beyond the limits works, but is not reported."""
+        """Returns the metric with the given name, and creates it if necessary. A metric beyond the limits works, but is not
+        reported.
+        """
         if (known := self._all.get((kind, uid, group, name))) is not None:
             return known
         metric = kind(*arguments)
@@ -135,7 +137,7 @@ class MetricGroup:
     """Creates the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in `holdfast metrics`,
     and start from zero in each attempt. Asking for a name again returns the same metric.
 
-    A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Further ones cause a warning, and are not
+    A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Additional metrics cause a warning, and are not
     reported."""
 
     def __init__(self, registry: Registry, uid: str, group: str = "") -> None:
@@ -157,8 +159,8 @@ class MetricGroup:
         self._registry.get(Gauge, self._uid, self._group, str(name), obj)
 
     def histogram(self, name: str, bounds: Sequence[float] = DEFAULT_BOUNDS) -> Histogram:
-        """Returns a histogram whose buckets have these upper bounds: by default 0.001, 0.002, 0.005, 0.01 and so on up to a
-        million."""
+        """Returns a histogram whose buckets have the given upper bounds. The defaults are 0.001, 0.002, 0.005, 0.01 and so on up
+        to a million."""
         return self._registry.get(Histogram, self._uid, self._group, str(name), bounds)
 
     def distribution(self, name: str) -> Histogram:

@@ -1,4 +1,6 @@
-"""Built-in operators that the nodes run for the program (docs/protocol.md, 16.10). Nothing here knows what an operator does."""
+"""Built-in operators that the nodes run for the program (docs/protocol.md, 16.10). This module contains none of the operators'
+logic.
+"""
 
 from __future__ import annotations
 
@@ -18,13 +20,13 @@ class BuiltInCall:
 
     name: str
     properties: Mapping[str, str]
-    windows: job.OperatorDefinition | None = None  # of an operator on windows
+    windows: job.OperatorDefinition | None = None  # set for an operator on windows
     fields: Sequence[Callable[[Any], bytes]] = ()  # each returns a field that is sent with a value
-    result: Callable[[Any, list[bytes]], Any] | None = None  # makes a result of a value and its fields; None emits the value
+    result: Callable[[Any, list[bytes]], Any] | None = None  # builds a result from a value and its fields; None emits the value
 
 
 class _Records(Typed):
-    """Encodes the records of a built-in operator. Each is a list of a value and its fields."""
+    """Encodes the records of a built-in operator. Each record is a list that holds a value and its fields."""
 
     def __init__(self, uid: str, call: BuiltInCall, values: Crossing) -> None:
         super().__init__(uid, bytes)
@@ -59,7 +61,7 @@ def add_built_in(env: Graph, inputs: Iterable[Input], call: BuiltInCall, values:
 
 
 def settle_built_ins(nodes: Iterable[Node]) -> None:
-    """Gives the operators that decode results the uid and the settings of their built-in operators."""
+    """Copies each built-in operator's uid and settings to the operator that decodes its results."""
     for node in nodes:
         if node.built_in is None:
             continue

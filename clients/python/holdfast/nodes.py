@@ -56,7 +56,7 @@ class Tls:
 
 
 class Nodes:
-    """The nodes that a process knows. Its slots share it."""
+    """The nodes that a process knows. All slots of the process share this object."""
 
     def __init__(self, known: list[str], tls: Tls, chosen: str = "", advice: str = "") -> None:
         self.known, self._tls = list(known), tls
@@ -73,10 +73,10 @@ class Nodes:
             )
 
     def turn(self, process: str) -> tuple[int, int]:
-        """Returns the index at which the next slot of a process opens its first stream, and the direction in which it then tries
-        the others. Processes start at a hash of their id, slots take turns, and half of them go backwards. That spreads the
-        streams of many jobs, and those of a lost node, over all nodes. If the first address is a Unix socket, it leads to the
-        local node, and every slot starts there."""
+        """Returns the index of the node to which the process's next slot first connects, and the direction in which that slot
+        then tries the other nodes. Each process starts at a hash of its id, its slots take turns, and half of the slots go
+        backwards. This spreads the streams of many jobs, and the streams of a lost node, over all nodes. If the first address is
+        a Unix socket, it leads to the local node, and every slot starts there."""
         given = self._given or 1
         if self.socket:
             return 0, 1
@@ -85,7 +85,7 @@ class Nodes:
         return turn % given, -1 if turn // given % 2 else 1
 
     def home(self, process: str) -> int:
-        """Returns the index at which the first slot of a process starts."""
+        """Returns the index of the node to which the process's first slot connects first."""
         return 0 if self.known[0].startswith("unix:") else zlib.crc32(process.encode()) % (self._given or 1)
 
     def add(self, addresses: list[str]) -> None:
@@ -111,7 +111,7 @@ class Nodes:
         return grpc.secure_channel(address, grpc.ssl_channel_credentials(*files), OPTIONS + named)
 
     def meant(self, named: str, by: str) -> str:
-        """Translates an address that a node has named into the one to dial. A loopback address from a remote node can only mean
+        """Translates an address reported by a node into the address to dial. A loopback address from a remote node can only mean
         this machine's agent, which a program in a container reaches only by its socket."""
         return self.socket if self.socket not in ("", by) and _is_loopback(named) and not _is_loopback(by) else named
 
@@ -158,8 +158,8 @@ def named_or_default(addresses: Iterable[str]) -> Nodes:
 
 
 def _local_file() -> Path | None:
-    """Returns the file in which `holdfast cluster start` records its cluster. It is in the user's configuration directory, as Go
-    defines it.
+    """Returns the file in which `holdfast cluster start` records its cluster. The file is in the user's configuration directory,
+    as Go defines it.
     """
     home = os.environ.get("HOME")
     if sys.platform == "win32":

@@ -18,15 +18,16 @@ from .session import LOG_EVERY, MAX_BACKOFF, MIN_BACKOFF
 from .sourcecalls import Calls, Instance
 
 RUN = "/holdfast.simple.v1.SimpleService/Run"
-FIRST_HEARTBEAT, STOP_WITHIN = 10.0, 2.0  # seconds that a new stream may be silent, and to wait for End after Stop
+FIRST_HEARTBEAT, STOP_WITHIN = 10.0, 2.0  # seconds that a new stream may be silent, and seconds to wait for End after Stop
 LEVELS = {"WARN": logging.WARNING, "ERROR": logging.ERROR}
 
 log = logging.getLogger("holdfast")
 
 
 class Sources(threading.Thread):
-    """Asks a node to run a plan, and moves to the next node when one fails. It continues until `stop` is called or the job does
-    not need the plan any more, which the slots learn too. If a node refuses the plan, `fatal` says why, and `failed` is set."""
+    """Asks a node to run a plan, and moves to the next node when one fails. It continues until `stop` is called or the job no
+    longer needs the plan. In the latter case, the slots are notified too. If a node refuses the plan, `fatal` says why, and
+    `failed` is set."""
 
     def __init__(
         self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: threading.Event
@@ -111,7 +112,7 @@ def _timer(seconds: float, call: Any) -> threading.Timer:
 
 
 def _why(details: Details, address: str) -> str:
-    """Returns the reason why a stream broke. Raises an error that would end the next stream too."""
+    """Returns the reason why a stream broke. If the error would also end the next stream, raises it instead."""
     final = {"outcome": "final"}
     if details.code == grpc.StatusCode.UNIMPLEMENTED:
         raise StatusError("VERSION_NOT_SUPPORTED", f"the node at {address} runs a release that cannot run sources", final, True)
@@ -121,6 +122,7 @@ def _why(details: Details, address: str) -> str:
 
 
 def _raise_end(end: simple.End) -> None:
-    """Raises the error of an End, unless the job or its generation has ended, or the End follows Stop."""
+    """Raises the error that an End message carries, unless the job or its generation has ended, or the End is the reply to Stop.
+    """
     if end.exit_status and not end.job_status and end.reason not in ("SUPERSEDED", "STOPPED"):
         raise StatusError(end.reason, end.message, {"outcome": "final"} if end.exit_status == EXIT_REFUSED else {}, True)

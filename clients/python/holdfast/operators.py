@@ -1,4 +1,4 @@
-"""A function of the program, and the states that it declares."""
+"""A user function, and the states that it declares."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ class Operator:
         return self.kept.setdefault(descriptor.name, descriptor.open(table, copy))
 
     def operator_state(self, name: str, mode: Any, type_: tuple[Any, ...], key_type: Any = None) -> Any:
-        """Declares an operator state. `type_` holds the arguments of Migrations after the name."""
+        """Declares an operator state. `type_` holds the arguments for Migrations that follow the name."""
         self._declare(name)
         spec, shown = job.OperatorStateDescriptor(name=name, mode=mode), f"operator state {name!r}"
         migrations = Migrations(shown, *type_)

@@ -20,8 +20,8 @@ BROADCAST = job.OPERATOR_STATE_MODE_BROADCAST
 
 
 class OperatorListState(Generic[T]):
-    """A list in the memory of this process. All operator states of a subtask together may have 128 KiB on the memory backend and
-    2 MiB on others; otherwise the checkpoint is declined."""
+    """A list in the memory of this process. A subtask's operator states may total at most 128 KiB on the memory backend and 2 MiB
+    on other backends. Above that limit, the checkpoint is declined."""
 
     undo: Undo | None = None  # records changes, if a record may be undone
 
@@ -63,7 +63,7 @@ class OperatorListState(Generic[T]):
 
 
 class BroadcastState(Generic[K, V]):
-    """A map that is the same in all subtasks, provided that the program changes it only in response to values that all of them
+    """A map that is the same in all subtasks, provided that the program changes it only in response to values that all subtasks
     receive.
     """
 

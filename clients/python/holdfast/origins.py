@@ -10,7 +10,7 @@ from .positions import run_ends, runs
 from .stamps import REVISION, Label, Stamp, Withdrawal
 
 NOWHERE = 0
-"""The split number of a value that comes from no single record."""
+"""The split number of a value that does not derive from a single record."""
 
 REVISED = 1
 """The split number of a value that derives from a revised result that cannot be withdrawn. A provisional value has its Label
@@ -72,21 +72,25 @@ class Origins:
         self._topics |= {split.topic for split in splits}
 
     def read(self, records: list[Any], ends: Sequence[int] = ()) -> None:
-        """Begins a batch of a source, with the ends of its runs from one split if those are known."""
+        """Begins a batch from a source. The caller passes the end of each run of records from the same split, if the ends are
+        known.
+        """
         self._ends = ends
         self._records, self._batch, self.first, self._piece = records, None, 0, range(len(records))
         self._times = self._kafka_times = self._assigned = self._runs = self._splits = self._offsets = None
         self.has_labels = self.has_withdrawals = False
 
     def pieces(self, size: int) -> Iterator[range]:
-        """Yields the indexes of a source's batch in pieces. Each piece has Kafka's times until `set_times` assigns others."""
+        """Yields the indexes of a source's batch in pieces. Each piece uses Kafka's timestamps until `set_times` assigns
+        different ones.
+        """
         for start in range(0, len(self._records), size):
             self._piece, self._times = range(start, min(start + size, len(self._records))), self._kafka_times
             yield self._piece
         self._times = self._assigned or self._kafka_times
 
     def enter(self, batch: pb.OutputBatch) -> None:
-        """Begins a batch of another subtask."""
+        """Begins a batch from another subtask."""
         self._batch, self.first = batch, 0
         self._times = self._splits = self._offsets = None
         self.has_labels = any(origin.revision or origin.stamp for origin in batch.origins)
@@ -119,13 +123,13 @@ class Origins:
         return self._records[record].offset() if self._batch is None else self._all_offsets()[self.first + record]
 
     def runs(self, start: int, stop: int) -> list[tuple[int, range]]:
-        """Divides some records of a source into runs from one split. Returns the number of the split and the indexes of each."""
+        """Divides some records of a source into runs from the same split. Returns each run's split number and record indexes."""
         whole = stop - start == len(self._records) and not self.has_labels
         found = self._runs_of_source() if whole else runs(self._all_splits()[start:stop])
         return [(number, range(start, start := start + length)) for number, length in found]
 
     def last_records(self, start: int, stop: int) -> list[Any]:
-        """Returns some records of a source. It may leave out those that are followed by another record of their split."""
+        """Returns the last record of each split among the given source records. The result may also include earlier records."""
         if self._runs is None and not self._ends or self.has_labels:
             return self._records if stop - start == len(self._records) else self._records[start:stop]
         return [self._records[run[-1]] for _, run in self.runs(start, stop)]
@@ -136,7 +140,7 @@ class Origins:
         return [UNTIMED if self.label(r) else at for r, at in zip(records, times)] if self.has_labels else times
 
     def label(self, record: int) -> Label | None:
-        """Returns the label of a record that follows from a provisional or revised result."""
+        """Returns the label of a record that derives from a provisional or revised result."""
         split = self._all_splits()[self.first + record] if self.has_labels else NOWHERE
         return split if type(split) is Label else REVISION if split == REVISED else None
 
@@ -185,7 +189,7 @@ class Origins:
         return self._numbers[split]
 
     def _of_records(self, method: str) -> Iterator[Any]:
-        """Calls a method of each record of a source."""
+        """Calls the given method on each source record."""
         return map(getattr(type(self._records[0]), method), self._records) if self._records else iter(())
 
     def _all_times(self) -> list[int]:

@@ -19,12 +19,16 @@ class Pace:
         self._records = 0  # nothing is known yet
 
     def records(self, least: int | None) -> int | None:
-        """Returns how many records to take, with a lower limit. None means all, because no function could take long."""
+        """Returns how many records to process together, subject to a minimum. None means all records, because no function could
+        take long.
+        """
         return None if least is None else max(self._records, least)
 
     @contextmanager
     def of(self, records: int) -> Iterator[None]:
-        """A context manager that times the functions at the head of a chain for a number of records."""
+        """Returns a context manager that times the functions at the head of a chain while they process the given number of
+        records.
+        """
         began = time.monotonic()
         yield
         took = max(time.monotonic() - began, 1e-6)

@@ -42,7 +42,7 @@ class Placement:
         one_topic = len({split.topic for split in assign.splits}) == 1
         self._hashes = HASHES if one_topic else {}  # empty if the producers' partitioner is custom or unknown
         self._chance, self._seen = 1.0, set[bytes]()  # the chance that a custom partitioner matches these hashes so far
-        self._only: dict[str, bytes] = {}  # a key that this hash alone explains
+        self._only: dict[str, bytes] = {}  # a key whose partition only this hash explains
 
     def look(self, known: Any, new: Iterable[tuple[Any, tuple[int, Any]]]) -> None:
         """Checks records whose keys are new in their partitions. `known` holds the existing pairs of partition and key."""
@@ -57,7 +57,7 @@ class Placement:
                 self._compare(record)
 
     def _elsewhere(self, known: Any, partition: int, key: Any) -> int:
-        """Returns another partition that has the key, or else the same partition."""
+        """Returns another partition that contains the key, or else the given partition."""
         every = len(self._mine) // SEARCHED
         if every > 1 and hash(key) % every:
             return partition

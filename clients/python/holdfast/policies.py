@@ -24,7 +24,7 @@ class Retry(NamedTuple):
         return Retry(*(default if own is None else own for own, default in zip(self, defaults)))  # type: ignore[arg-type]
 
     def covers(self, error: BaseException) -> bool:
-        """Reports whether an error is retried. A value that exceeds a limit is not, because waiting cannot help."""
+        """Reports whether an error is retried. An error for an oversized value is not retried, because waiting cannot help."""
         return isinstance(error, self.on) and not isinstance(error, TooLargeError)
 
 
@@ -59,12 +59,12 @@ def skip() -> RecordErrors:
 
 
 def dead_letter(sink: Any) -> RecordErrors:
-    """Returns a policy that undoes the effects of a failed record, and writes it to a KafkaSink as it was read, with headers
-    that say where and why it failed. For a window result, a joined pair or a timer, the dead letter is JSON with the key and
-    what failed. A FileSink gets a row for each dead letter.
+    """Returns a policy that undoes the effects of a failed record, and writes it to a KafkaSink as it was read, with headers that
+    say where and why it failed. For a window result, a joined pair or a timer, the dead letter is JSON with the key and the
+    content that failed. A FileSink gets a row for each dead letter.
 
-    A topic's name stands for a sink on the Kafka cluster of the source, with the guarantee at-least-once if the job has
-    checkpoints."""
+    Passing a topic name instead of a sink writes to that topic on the source's Kafka cluster. The guarantee is at-least-once if
+    the job has checkpoints."""
     return RecordErrors("dead-letter", sink)
 
 
@@ -79,7 +79,7 @@ def retry(
 
     The first pause is `initial_backoff` (100 ms), and each further one is twice as long, up to `max_backoff` (10 s). Nothing else
     is processed meanwhile, and checkpoints wait. After `timeout` (5 minutes) the attempt fails and the job restarts: such a
-    record is never skipped. Errors that are not of the classes in `on` follow the policy of the job."""
+    record is never skipped. Errors that are not instances of the classes in `on` follow the job's policy."""
     classes = error_classes("retry: on=", on)
     given = {"initial_backoff": initial_backoff, "max_backoff": max_backoff, "timeout": timeout}
     times = {name: milliseconds(f"the {name} of retry", time) for name, time in given.items() if time is not None}
@@ -94,7 +94,7 @@ def error_classes(option: str, on: Errors) -> tuple[type[BaseException], ...]:
 
 
 def checked(errors: Any) -> RecordErrors:
-    """Returns a policy after checking that it is one."""
+    """Checks that the argument is a policy, and returns it."""
     if not isinstance(errors, RecordErrors):
         raise JobProgramError(f"on_record_error takes fail(), retry(), skip() or dead_letter(sink), but got {errors!r}")
     return errors

@@ -16,16 +16,16 @@ from .replay import without_repeats
 from .session import Inbox
 
 BATCH_RECORDS = 4096
-SLOW = 0.1  # seconds after which a batch's results are released before it ends
+SLOW = 0.1  # seconds after which an unfinished batch's results are released
 
 
 @dataclasses.dataclass(slots=True)
 class Batch:
-    """Records that were read at once. They have the methods of confluent_kafka.Message."""
+    """Records that were read together. Each record has the methods of confluent_kafka.Message."""
 
     records: list[Any] = dataclasses.field(default_factory=list)
     splits: list[pb.Split] = dataclasses.field(default_factory=list)  # splits that start with this batch
-    ends: dict[Split, int] = dataclasses.field(default_factory=dict)  # positions that no record shows
+    ends: dict[Split, int] = dataclasses.field(default_factory=dict)  # positions that cannot be derived from the records
     last: bool = False  # all splits have reached their stop offsets
     error: BaseException | None = None
     watermark: pb.Watermark | None = None  # sent by another subtask instead of records
@@ -89,7 +89,7 @@ class Poller(threading.Thread):
                 batch.records, batch.run_ends = kept, []
 
     def _is_behind(self, batch: Batch) -> bool:
-        """Reports whether more records are waiting, and their order among the partitions could matter to some state."""
+        """Reports whether more records are waiting, and their order among the partitions could affect some state."""
         keeps_state = bool(self._assign.state_ids or self._assign.outputs)
         more = len(batch.records) == BATCH_RECORDS and not (batch.ends or batch.last)
         return keeps_state and more and len(self.positions.splits) > 1

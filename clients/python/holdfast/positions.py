@@ -31,7 +31,7 @@ def run_ends(records: list[Any], one_topic: bool) -> list[int]:
 
 
 def ends_within(ends: list[int], start: int, stop: int) -> list[int]:
-    """Returns the ends of the runs of a slice of records, given those of all records."""
+    """Returns the run ends within a slice of records, given the run ends of all records."""
     return [end - start for end in ends[bisect_right(ends, start) : bisect_left(ends, stop)]] + [stop - start]
 
 
@@ -40,7 +40,7 @@ def has_one_topic(splits: Iterable[Split]) -> bool:
 
 
 def last_records(records: list[Any], splits: Collection[Split]) -> dict[Split, Any]:
-    """Returns the last of some records for each split that has one."""
+    """Returns each split's last record among the given records."""
     if len(splits) == 1:
         return dict.fromkeys(splits, records[-1])
     if len(records) > FEW:

@@ -13,8 +13,8 @@ class PostgresSink(ConnectorSink):
 
         totals.sink_to(PostgresSink("postgres://billing@db/shop", "totals", password="${env:HOLDFAST_SECRET_PG}"))
 
-    Without `key` it inserts. With the columns of a unique index it upserts, and also takes values of the classes Delete and
-    Change. `password` names a secret of the nodes. `time_zone` is the zone of datetimes that have none."""
+    Without `key`, the sink inserts rows. If `key` names the columns of a unique index, the sink upserts, and also accepts Delete
+    and Change values. `password` refers to a secret stored on the nodes. `time_zone` is the zone assumed for naive datetimes."""
 
     def __init__(
         self, url: str, table: str, *, key: str | Sequence[str] | None = None, password: str | None = None,

@@ -19,11 +19,11 @@ INPUTS = "provisional-inputs"
     key:   time with its sign bit flipped | origin | number among the inputs of the origin
     value: version | with number 0, how many inputs the origin has | data
 
-The entry OVERFLOW has the latest time of an input for which there was no room."""
+The OVERFLOW entry holds the latest timestamp of any input for which there was no room."""
 OVERFLOW = b"\0"
 INPUT_TIMERS, DROP_TIMERS = "input:", "drop:"
-"""Prefixes of timer names. The first is followed by an origin, and its timer fires when that origin's inputs are final. The
-second is followed by TIME:ORIGIN:VERSION, and its timer removes withdrawn inputs at the end of the batch."""
+"""Prefixes of timer names. The first prefix is followed by an origin, and its timer fires when that origin's inputs are final.
+The second prefix is followed by TIME:ORIGIN:VERSION, and its timer removes withdrawn inputs at the end of the batch."""
 FIRST_PURGE = 1024  # origins in an index
 ENTRY_BYTES = 128  # the overhead of an input or its timer in state
 SIGN = 1 << 63
@@ -34,8 +34,8 @@ _TIME = struct.Struct(">q")
 
 
 class Results:
-    """Stamps and withdraws the results of an operator. It stores nothing: an origin follows from the key and the place of a
-    result, and versions only rise. Withdrawing a result that was never emitted is harmless."""
+    """Stamps and withdraws the results of an operator. It stores nothing: a result's origin is derived from its key and its
+    place, and versions only increase. Withdrawing a result that was never emitted is harmless."""
 
     def __init__(self, operator: Any) -> None:
         self._operator, self._task = operator, operator.task
@@ -43,10 +43,12 @@ class Results:
         """Whether any operator downstream needs stamps."""
         self._unstamped_through = self._task.unstamped_through.get(operator.uid, BEGIN_OF_TIME) if self.stamps else END_OF_TIME
         self.stale: list[Withdrawal] = []
-        """The withdrawals that `end` will emit. Each record or timer clears them first, in case the previous one has failed."""
+        """The withdrawals that `end` will emit. Each record or timer first clears this list, in case the previous record or timer
+        has failed.
+        """
 
     def may_change(self, time: int) -> bool:
-        """Reports whether a first result with a timestamp needs a stamp, because the operator may still change it."""
+        """Reports whether a first result with the given timestamp needs a stamp, because the operator may still change it."""
         return self.stamps and min(time + self._operator.flow.own_lag, END_OF_TIME) > self._operator.time.final_through
 
     def can_stamp(self, time: int) -> bool:
@@ -86,7 +88,7 @@ class Input(NamedTuple):
     origin: bytes
     number: int
     version: int
-    total: int  # with number 0, how many inputs the origin has
+    total: int  # the origin's input count; set only on input number 0
     data: bytes = b""  # the data that the operator needs to withdraw the value, or to fold it in
 
     def key(self) -> bytes:
@@ -107,15 +109,15 @@ FINAL, LATE, OUTDATED = Admission(), Admission(late=True), Admission(outdated=Tr
 
 
 class Index:
-    """Maps each origin to the keys of the subtask that have inputs from it, because a withdrawal has no key. The index is not
-    stored. Each attempt rebuilds it from the timers of the inputs, so it is also correct after a rescale. It may list keys whose
-    inputs are already gone."""
+    """Maps each origin to the subtask's keys that hold inputs from that origin. The index is needed because a withdrawal has no
+    key. It is not stored. Each attempt rebuilds it from the timers of the inputs, so it is also correct after a rescale. It may
+    list keys whose inputs are already gone."""
 
     def __init__(self, operator: Any) -> None:
         self._operator, self._time = operator, operator.time
         self._holders: dict[bytes, list[tuple[Any, int]]] = {}  # keys in the working copy's form, with the times of the inputs
         self._loaded, self._latest, self._purge_at = False, BEGIN_OF_TIME, FIRST_PURGE
-        self._bytes: Counter[int] = Counter()  # the approximate size in state of the inputs of each time
+        self._bytes: Counter[int] = Counter()  # the approximate stored size of the inputs, by timestamp
         self._used, self._freed_through = 0, BEGIN_OF_TIME
 
     def load(self) -> None:
@@ -128,7 +130,7 @@ class Index:
         self._loaded = True
 
     def count(self, time: int, size: int) -> None:
-        """Adds bytes, which may be negative, to the size of the inputs with a timestamp."""
+        """Adjusts the recorded size of the inputs at the given timestamp. The number of bytes may be negative."""
         self._bytes[time] += size
         self._used += size
 
@@ -155,7 +157,7 @@ class Index:
         self._time.set_timer(DATA_TIME, time, INPUT_TIMERS + origin.hex())
 
     def remove(self, origin: bytes, time: int) -> None:
-        """The opposite of `add`."""
+        """Undoes `add`."""
         key = self._operator.held_key()
         if (undo := self._operator.task.undo) is not None:
             undo.steps.append((self._note, (origin, key, time)))
@@ -183,7 +185,7 @@ class Index:
 
 
 def is_input_timer(domain: Any, name: str) -> bool:
-    """Reports whether a timer only serves the provisional inputs."""
+    """Reports whether a timer exists only to manage provisional inputs."""
     return domain is DATA_TIME and name.startswith((INPUT_TIMERS, DROP_TIMERS))
 
 
@@ -191,7 +193,9 @@ class Inputs:
     """Stores the provisional inputs of an operator separately until they are final. Its methods apply to the current key."""
 
     def __init__(self, operator: Any, declares: bool = True) -> None:
-        """An operator that gets no provisional values has the state only if an earlier version of the program had it."""
+        """An operator that receives no provisional values declares this state only if an earlier version of the program declared
+        it.
+        """
         self._operator, self._task, self._time = operator, operator.task, operator.time
         declare = operator.keyed_state if operator.flow.provisional else operator.former_state
         self._map: Any = declare(MapStateDescriptor(INPUTS, bytes, key_type=bytes)) if declares else None
@@ -202,7 +206,7 @@ class Inputs:
             self._task.withdrawals.takers[operator.uid] = self._index.withdraw
 
     def admit(self, label: Label | None, time: int) -> Admission:
-        """Decides from its label how to treat the current value, which is final once data time has reached `time`."""
+        """Decides how to treat the current value, based on its label. The value is final once data time has reached `time`."""
         if label is None:
             return FINAL
         stamp = label.stamp
@@ -240,7 +244,7 @@ class Inputs:
         return bool(size <= table.most())
 
     def _overflow(self, time: int) -> None:
-        """Notes that an input was taken as final, so that its later versions are not counted as well."""
+        """Notes that an input was treated as final, so that its later versions are not counted as well."""
         self._task.totals.of(self._operator.uid).notice("no-room-for-provisional", (
             "provisional results from upstream cannot be stored, so they are taken as final, and their later changes count as "
             "late. Either pickle does not take them, or the state is near a limit: use a state backend with more room "
@@ -286,7 +290,7 @@ class Inputs:
         return list(self._map._ordered().between(_key_before(first), _key_after(last)))
 
     def between(self, first: int, last: int) -> list[Input]:
-        """Returns the inputs from one time to another, both included, in the order of their times."""
+        """Returns the inputs in an inclusive time range, ordered by time."""
         return list(filter(None, map(self._get, self._keys(first, last))))
 
     def first_time(self, start: int = BEGIN_OF_TIME) -> int | None:
@@ -297,12 +301,12 @@ class Inputs:
         return None if key is None else int(_KEY.unpack(key)[0]) - SIGN
 
     def has(self, first: int, last: int) -> bool:
-        """Reports whether there are inputs from one time to another, both included."""
+        """Reports whether there are any inputs in an inclusive time range."""
         found = self.first_time(first)
         return found is not None and found <= last
 
     def count(self) -> int:
-        """Returns about how many inputs there are."""
+        """Returns the approximate number of inputs."""
         return len(self._map._ordered()) if self.exist else 0
 
     def times(self) -> list[int]:
@@ -324,7 +328,7 @@ class Inputs:
             self._index.remove(kept.origin, kept.time)
 
     def take_withdrawn(self, name: str) -> list[Input]:
-        """Removes and returns the inputs that a timer withdraws, if it is such a timer."""
+        """If the given timer is a withdrawal timer, removes and returns the inputs that it withdraws."""
         if not (self.exist and name.startswith(DROP_TIMERS)):
             return []
         time, origin, version = name.removeprefix(DROP_TIMERS).split(":")
@@ -332,7 +336,7 @@ class Inputs:
         return [] if first is None or first.version > int(version) else self._take_origin(first)
 
     def take_final(self, timestamp: int) -> list[Input]:
-        """Removes and returns the inputs that are final by the time of a timer."""
+        """Removes and returns the inputs that are final as of the timer's timestamp."""
         if not self.exist or timestamp == PENDING or self._index.is_empty():  # withdrawals may be pending too
             return []
         through = min(timestamp, self._time.data_time)

@@ -21,7 +21,7 @@ from .errors import Details, JobProgramError
 from .keys import Keys, encode_key, map_keys
 
 QUERY = "/holdfast.simple.v1.QueryService/Query"
-TRY, PAUSE = 10.0, 0.1  # seconds for one node, and between two rounds over all nodes
+TRY, PAUSE = 10.0, 0.1  # the timeout for one node, and the pause between rounds over all nodes, in seconds
 RETRIED = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.UNIMPLEMENTED)
 
 
@@ -77,7 +77,7 @@ class QueryClient:
             # a node's error is more informative than a broken connection
             cause = details if cause is None or details.reason else cause
             self._current = (first + tries + 1) % len(known)
-            self._channels.pop(address, None)  # it closes when the calls of other threads have ended
+            self._channels.pop(address, None)  # the channel closes when other threads' calls have ended
             if (tries + 1) % len(known) == 0:
                 time.sleep(PAUSE)
             if time.monotonic() >= deadline:
@@ -92,8 +92,8 @@ class QueryClient:
 
 
 class StateQuery:
-    """Reads one state from the newest completed checkpoint, so a failure never invalidates an answer. `QueryClient.state` creates
-    it. Its methods raise StatusError if a node refuses the query, or if none answers in time."""
+    """Reads one state from the newest completed checkpoint, so a failure never invalidates an answer. Create a query with
+    `QueryClient.state`. Its methods raise StatusError if a node refuses the query, or if no node answers in time."""
 
     def __init__(
         self, send: Callable[[pb.QueryRequest], pb.QueryResponse], job: str, operator: str, state: StateDescriptor, key_type: Any

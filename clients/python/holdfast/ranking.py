@@ -42,13 +42,13 @@ class SortOrder:
 
 
 def descending(field: Field) -> SortOrder:
-    """Sorts the values with the greatest field first. The field may be a number, a text, bytes, a time or a bool. None, and a key
-    that a dict lacks, come last."""
+    """Sorts values by the given field, largest first. The field may be a number, a string, bytes, a time or a bool. Values whose
+    field is None or is a missing dict key come last."""
     return SortOrder(field, "desc")
 
 
 def ascending(field: Field) -> SortOrder:
-    """Like `descending`, with the least field first. None still comes last."""
+    """Like `descending`, but with the smallest field first. None still comes last."""
     return SortOrder(field, "asc")
 
 
@@ -93,7 +93,7 @@ def _encoded(field: Any) -> bytes:
 
 
 def ranked(zone: tzinfo | None, value: T, fields: list[bytes]) -> Ranked[T]:
-    """Makes a result of the fields that the nodes emit with a value. `zone` is the time zone of the windows."""
+    """Builds a result from a value and the fields that the nodes emit with it. `zone` is the time zone of the windows."""
     rank, start, end, revision = map(int, fields[:4])
     window = TimeWindow(start, end)
     if zone is not None:

@@ -16,8 +16,8 @@ from typing import Any
 from .errors import ExecutionError
 
 STEADY = 10.0
-"""The seconds that a program must run its job before it counts as ready. A deployment then stops the previous program, so the new
-one needs time to complete a checkpoint first."""
+"""The seconds that a program must run its job before it counts as ready. Once a program is ready, a deployment stops the previous
+program, so the new one needs time to complete a checkpoint first."""
 HEALED = 120.0
 """The seconds for which a program is not ready after a failed attempt, unless a new attempt runs steadily. This exceeds the
 longest usual pause before a restart."""

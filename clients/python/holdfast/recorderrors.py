@@ -33,7 +33,7 @@ class Policies:
         self._nodes, self._bounds = list(nodes), bounds
         self._errors = errors._replace(retry=errors.retry.over(retry))
         self._own = {node.uid: node.errors._replace(retry=node.errors.retry.over(retry)) for node in self._nodes if node.errors}
-        self._of_chains: dict[str, dict[str, Node]] = {}  # sinks by the first operator of a chain, and by the source
+        self._of_chains: dict[str, dict[str, Node]] = {}  # sinks, keyed by a chain's first operator and then by source
         self._of_operators: dict[str, list[Node]] = {}  # sinks, one for each chain in which code of the operator runs
 
     def sends_letters(self) -> bool:
@@ -94,7 +94,7 @@ def _sink_node(uid: str, beside: Node, sink: KafkaSink) -> Node:
 
 
 def _of_chain(head: Node, sinks: dict[str, KafkaSink]) -> dict[str, Node]:
-    """Returns the sinks of a chain by its sources. Sources on one Kafka cluster share a sink."""
+    """Returns a chain's dead-letter sinks, keyed by source. Sources on the same Kafka cluster share a sink."""
     clusters: dict[Any, Node] = {}
     found = {}
     for source in sources(head):

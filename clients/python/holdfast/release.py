@@ -17,11 +17,11 @@ from ._proto import job_pb2 as job
 from .errors import JobProgramError
 
 MAX_RELEASE = 128  # characters
-DIGITS = 12  # digits of a hash that name a release
+DIGITS = 12  # how many hash digits name a release
 
 
 def complete(request: job.SubmitRequest) -> None:
-    """Adds the details from environment variables to a submission, apart from its id."""
+    """Fills in a submission from environment variables, except for its id."""
     request.release = release()
     fresh = os.environ.get("HOLDFAST_FRESH") or "false"
     if fresh.lower() not in ("true", "false", "1", "0"):
@@ -44,8 +44,8 @@ def release() -> str:
 
 
 def program_release() -> str:
-    """Returns a hash of the source files of the main program, and of the modules that it has imported from outside of the
-    standard library and of installed packages. The package that calls `execute` counts as the program's own, installed or not."""
+    """Returns a hash of the source files of the main program, and of the modules that it has imported, excluding the standard
+    library and installed packages. The package that calls `execute` counts as the program's own, installed or not."""
     digest = hashlib.sha256()
     for name, source in (("__main__", _main()), *_modules()):
         digest.update(f"{name} {len(source)}\n".encode())

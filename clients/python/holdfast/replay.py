@@ -1,4 +1,4 @@
-"""Decides whether a job takes the copy of a record that `holdfast dead-letters replay` has written (docs/protocol.md, 8.8)."""
+"""Decides whether a job processes a record copy that `holdfast dead-letters replay` has written (docs/protocol.md, 8.8)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ HEADER = "__holdfast.replay.of"
 
 
 def without_repeats(records: list[Any], readings: Sequence[job.Reading], ends: dict[Split, int]) -> list[Any]:
-    """Returns the records without the copies whose originals the job reads itself. Adds the positions after them to `ends`."""
+    """Returns the records, leaving out replayed copies whose originals the job reads itself. Adds the positions after the omitted
+    copies to `ends`.
+    """
     if not records or type(records[0]) is not Message:
         return records
     if not any(header[0] == HEADER for headers in filter(None, map(Message.headers, records)) for header in headers):
@@ -30,7 +32,9 @@ def without_repeats(records: list[Any], readings: Sequence[job.Reading], ends: d
 
 
 def repeats(readings: Sequence[job.Reading], topic: str, header: bytes) -> bool:
-    """Reports whether a record of a topic, with this value of HEADER, is a copy whose original the job reads itself."""
+    """Reports whether a record is a replayed copy whose original the job reads itself, given the record's topic and the value of
+    its HEADER.
+    """
     try:
         origin, partition, offset, reading, to = header.decode().split()
         last = _last_reading(readings, origin, int(partition), int(offset)) if partition.isdigit() else None

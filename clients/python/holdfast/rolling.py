@@ -1,4 +1,4 @@
-"""Rolling aggregates of a keyed stream, as in PyFlink. Each value emits the result of its key so far."""
+"""Rolling aggregates of a keyed stream, as in PyFlink. For each value, they emit the running result for the value's key."""
 
 from __future__ import annotations
 

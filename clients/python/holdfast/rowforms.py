@@ -1,4 +1,4 @@
-"""Adapts the forms of rows that msgspec and pydantic do not read by themselves, such as Avro's unions and whole floats."""
+"""Adapts row representations that msgspec and pydantic cannot read by themselves, such as Avro unions and whole-number floats."""
 
 from __future__ import annotations
 

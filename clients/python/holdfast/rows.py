@@ -1,4 +1,4 @@
-"""Turns rows into values of the program. A row is JSON in which decimals, NaN and the infinities are text."""
+"""Turns rows into user values. A row is JSON in which decimals, NaN and the infinities are text."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ class RowReader:
         return value
 
     def read_columns(self, row: Any) -> dict[str, Any]:
-        """Reads the columns that a row has, each by the type of its field. Any of them may be null."""
+        """Reads the columns that are present in a row, converting each to its field's type. Any column may be null."""
         found = {}
         for name, raw in _members(row).items():
             if name not in self._of_columns:

@@ -1,4 +1,6 @@
-"""Writes values in the notation of rows. It recognizes the types of NumPy, pandas, pyarrow and pydantic without imports."""
+"""Writes values in the JSON representation of rows. It recognizes NumPy, pandas, pyarrow and pydantic types without importing
+those packages.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +40,9 @@ def _duration(count: int, unit: str) -> str:
 
 
 def _from_array_library(value: Any) -> Any:
-    """Converts an array or a scalar that has `tolist`, which alone would turn precise times into bare numbers."""
+    """Converts an array or a scalar that has a `tolist` method. Calling `tolist` alone would turn high-precision times into bare
+    numbers.
+    """
     dtype = getattr(value, "dtype", None)
     kind, names = getattr(dtype, "kind", ""), getattr(dtype, "names", None)
     if (names or kind in ("M", "m")) and value.ndim:
@@ -110,11 +114,11 @@ def _members_getter(kind: Any) -> Callable[[Any], Collection[Any]] | None:
         return lambda member: (member.value,)
     fields = dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ()
     names = [field.name for field in fields] or getattr(kind, "__struct_fields__", [])
-    return attrgetter(names[0], *names) if names else None  # with one name, it would return no tuple
+    return attrgetter(names[0], *names) if names else None  # with one name, attrgetter would not return a tuple
 
 
 def _is_plain(value: Any) -> bool:
-    """Reports whether a value has no bytes, and nothing that needs a conversion."""
+    """Reports whether a value contains no bytes and nothing else that needs conversion."""
     kind: Any = type(value)
     getter = _members_getter(kind)
     if getter is None:
@@ -124,7 +128,9 @@ def _is_plain(value: Any) -> bool:
 
 
 def to_json(value: Any, *, marks: bool = True) -> bytes:
-    """Returns any value in the notation of rows. With `marks`, a sink can tell its bytes from text (docs/simple-mode.md, S25)."""
+    """Returns any value in the JSON representation of rows. With `marks`, bytes are marked so that a sink can tell them from text
+    (docs/simple-mode.md, S25).
+    """
     if isinstance(value, tuple) and hasattr(value, "_asdict"):
         value = value._asdict()
     elif len(getattr(value, "__dataclass_fields__", ())) > len(getattr(value, "__dict__", ())) > 0:
@@ -153,7 +159,7 @@ def to_row(value: Any) -> bytes:
 
 
 def _in_notation(value: Any) -> Any:
-    """Replaces the floats that JSON lacks with their names, and marks bytes."""
+    """Replaces NaN and the infinities with their names, and marks bytes."""
     if isinstance(value, dict):
         return {name: _in_notation(field) for name, field in value.items()}
     if isinstance(value, (list, tuple)):

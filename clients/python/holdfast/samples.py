@@ -13,7 +13,7 @@ from ._proto import probe_pb2 as probe
 from .failures import Moved, Unit, text
 
 TEXT_BYTES = 1 << 10
-DROPS_PER_SECOND = 5  # late records sampled per operator and second, and as many failed ones
+DROPS_PER_SECOND = 5  # late records sampled per operator per second; likewise for failed records
 MAX_PENDING = 200  # samples that wait for a heartbeat; the oldest are dropped
 
 Each = Callable[[Any], Any]
@@ -47,7 +47,7 @@ def shown(value: Any) -> str:
 
 
 class Tap:
-    """One output of an operator. A peek for any of `names` opens it."""
+    """A sampling point on one output of an operator. A peek for any of `names` opens the tap."""
 
     def __init__(self, samples: Samples) -> None:
         self.names: set[str] = set()
@@ -59,7 +59,7 @@ class Tap:
         self._samples.emitted(self.names, value, timestamp)
 
     def intercept(self, out: Each, replace: Callable[[Each], None]) -> None:
-        """Replaces `out` with a sampling function while the tap is open, so that a value costs nothing at other times."""
+        """Replaces `out` with a sampling function while the tap is open, so that sampling has no cost at other times."""
 
         def sampling(value: Any) -> None:
             self.add(value, self._samples.timestamp())
@@ -85,7 +85,7 @@ class Samples:
         self._quotas: dict[tuple[int, str], tuple[int, int]] = {}  # by kind and operator: a second, and the records sampled in it
 
     def tap(self, slot: int) -> Tap:
-        """Returns the tap of the output that a slot of the totals counts."""
+        """Returns the tap for the output that the given slot of the totals counts."""
         return self._taps.setdefault(slot, Tap(self))
 
     def peek(self, ask: pb.Peek) -> None:
@@ -95,7 +95,7 @@ class Samples:
             self._switch()
 
     def _switch(self) -> None:
-        """Forgets the peeks that have ended, and leaves open only the taps of the other peeks."""
+        """Discards the peeks that have ended, and closes every tap that no remaining peek uses."""
         self._wanted = {name: (left, until) for name, (left, until) in self._wanted.items() if left and time.monotonic() < until}
         for tap in self._taps.copy().values():
             tap.switch(not tap.names.isdisjoint(self._wanted))

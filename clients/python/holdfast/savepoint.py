@@ -1,4 +1,4 @@
-"""Savepoints that a program reads and writes, entry by entry: what Flink calls the State Processor API.
+"""Lets a program read and write savepoints entry by entry. Flink calls this the State Processor API.
 
     with savepoint.open("file:///savepoints/savepoint-1") as old, old.change("file:///savepoints") as new:
         totals = new.write("counter", ValueStateDescriptor("total", float))
@@ -74,7 +74,7 @@ def open(path: str, addresses: Iterable[str] = ()) -> Savepoint:
 
 
 def create(directory: str, addresses: Iterable[str] = ()) -> Draft:
-    """Starts an empty savepoint for the program to fill. It gets a directory of its own in `directory`."""
+    """Starts an empty savepoint for the program to fill. The savepoint gets its own subdirectory of `directory`."""
     channel = _connect(addresses)
     return Draft(channel, pb.BeginSnapshot(directory=_url(directory)), channel)
 
@@ -168,7 +168,7 @@ class Savepoint(_Closing):
         self, operator: str, name: str, key_type: Any, type: Any, *, type_version: int = 0, migrate: Migrate = None,
         renamed: Mapping[str, str] | None = None,
     ) -> dict[Any, Any]:
-        """Returns a broadcast map. All subtasks have the same one, so a single copy is read."""
+        """Returns a broadcast map. All subtasks hold the same map, so a single copy is read."""
         spec, keys, values = _broadcast(name, key_type, type, type_version, migrate, renamed)
         request = pb.ReadSnapshotRequest(path=self._path, operator_uid=operator, state_name=name, declared_operator=spec)
         entries = list(self._entries(request))
@@ -178,7 +178,9 @@ class Savepoint(_Closing):
         }
 
     def _mode(self, operator: str, name: str) -> Any:
-        """Returns how an operator list is redistributed. A program chooses that through the function that it calls."""
+        """Returns how an operator list is redistributed. A program selects the mode by the function with which it declares the
+        list.
+        """
         for one in self.description.operators:
             for state in one.operator.operator_states:
                 if one.operator.uid == operator and state.name == name:
@@ -258,16 +260,16 @@ class Draft(_Closing):
             self._own.close()
 
     def set_positions(self, source: str, offsets: Mapping[tuple[str, int], int]) -> None:
-        """Replaces all positions of a source with the given next offset for each topic and partition. Partitions without one
-        are read from their first offset."""
+        """Replaces all positions of a source with the given next offset for each topic and partition. Partitions without a
+        position are read from their first offset."""
         self._change(operator_uid=source, positions=[
             job.Position(topic=topic, partition=partition, next_offset=offset, leader_epoch=-1)
             for (topic, partition), offset in offsets.items()
         ])
 
     def set_max_parallelism(self, operator: str, number: int) -> None:
-        """Sets the number of key groups of an operator's state, which must match the job's. By default it stays unchanged, and
-        a new operator gets the default of the others, or 128."""
+        """Sets the number of key groups of an operator's state, which must match the job's. By default the number stays
+        unchanged. A new operator gets the same default as the other operators, or 128."""
         self._change(operator_uid=operator, max_parallelism=number)
 
     def remove_operator(self, operator: str) -> None:
@@ -279,7 +281,9 @@ class Draft(_Closing):
         self._change(operator_uid=operator, removed_states=[name])
 
     def write(self, operator: str, state: StateDescriptor, key_type: Any = str) -> StateWriter:
-        """Returns a writer for a state as `state` declares it. The operator's previous state of that name is dropped."""
+        """Returns a writer for the state that the descriptor `state` declares. The operator's previous state of that name is
+        dropped.
+        """
         keys = map_keys("the savepoint", key_type)
         self._change(operator_uid=operator, states=[state.proto()], key_type=keys.name)
         self._writers.append(StateWriter(self, operator, state, keys))

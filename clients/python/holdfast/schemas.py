@@ -15,7 +15,7 @@ from .errors import JobProgramError
 NO_VALUE: Any = object()
 """The value that a built-in deserializer returns for a record that must be skipped."""
 CLASSES = msgspec.inspect.DataclassType, msgspec.inspect.StructType, msgspec.inspect.NamedTupleType, msgspec.inspect.CustomType
-NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # the first bytes of such a float in msgpack
+NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # the first bytes of a NaN or an infinity in msgpack
 
 
 class WithGaps(list[Any]):
@@ -94,7 +94,7 @@ class JsonSerializationSchema:
 
         orders.sink_to(sink, JsonSerializationSchema(key=lambda order: order.customer))
 
-    `key` returns the key of the record, as str or bytes; without it records have none. Times are written as in RFC 3339,
+    `key` returns the key of the record, as str or bytes; without it, records have no key. Times are written as in RFC 3339,
     decimals as strings, and bytes in base64. A value with NaN or an infinity fails, because JSON has no such numbers."""
 
     def __init__(self, key: Callable[[Any], str | bytes | None] | None = None) -> None:

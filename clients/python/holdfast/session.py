@@ -20,7 +20,7 @@ from .errors import Details
 from .nodes import Nodes
 
 RUN = "/holdfast.v1.OperatorService/Run"
-SESSION_TIMEOUT = 15.0  # seconds, until Welcome names the real timeout
+SESSION_TIMEOUT = 15.0  # seconds; used until Welcome supplies the real timeout
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0
 MOVE_TIMEOUT = 5.0  # seconds to connect to a node for an optional move
 INTRODUCE_EVERY = 2.0  # seconds between tries to reach the local agent
@@ -29,7 +29,9 @@ FORBIDDEN = ("UNAUTHENTICATED", "PERMISSION_DENIED")  # another start would end 
 # Reasons that are fatal for this job id:
 FATAL = ("VERSION_NOT_SUPPORTED", "JOB_NOT_FOUND", "PROTOCOL_VIOLATION", "VALUE_TOO_LARGE", "SUPERSEDED", *FORBIDDEN)
 class Held(NamedTuple):
-    """The attempt that the slot holds, or 0 for none. A bound attempt ends with its stream (12.4, 14.3)."""
+    """The attempt that the slot holds, or 0 for none. An attempt that is bound to its stream ends when that stream does (12.4,
+    14.3).
+    """
 
     attempt: int = 0
     token: int = 0
@@ -37,7 +39,7 @@ class Held(NamedTuple):
 
 
 class Stream:
-    """One stream of Run. Messages are sent in order. If the stream has ended, they are dropped."""
+    """One stream of the Run RPC. Messages are sent in order. If the stream has ended, messages are dropped."""
 
     def __init__(self, address: str, channel: grpc.Channel, hello: pb.Hello, beat: Callable[[Stream], int]) -> None:
         self.address, self.channel, self.ended, self._send_beat = address, channel, threading.Event(), beat
@@ -59,7 +61,7 @@ class Stream:
 
     def join(self, timeout: float) -> None:
         """Waits for the threads of a stream that has ended. Python stops daemon threads at exit wherever they are, and the
-        finalizer of the call would wait for ever for a lock that one of them holds."""
+        finalizer of the call would wait forever for a lock that one of them holds."""
         until = time.monotonic() + timeout
         for thread in self._threads:
             thread.join(max(until - time.monotonic(), 0))
@@ -119,7 +121,7 @@ class Link:
 
 
 class Leave(Exception):
-    """The stream must be replaced by a new one, at the given address if there is one."""
+    """Signals that the stream must be replaced by a new one, to the given address if there is one."""
 
     def __init__(self, why: str, address: str = "") -> None:
         super().__init__(why)
@@ -178,7 +180,7 @@ class Session:
     def _guarded(self) -> None:
         try:
             self._run()
-        except Exception as error:  # a bug: the program must not wait for ever
+        except Exception as error:  # a bug: the program must not wait forever
             self.notify(None, "fatal", error)
 
     def _run(self) -> None:
@@ -197,7 +199,7 @@ class Session:
             except grpc.RpcError as error:
                 details = Details(error)
                 if details.reason in FATAL or not details.reason and details.code is grpc.StatusCode.RESOURCE_EXHAUSTED:
-                    details.reason = details.reason or "VALUE_TOO_LARGE"  # the transport refused a message by its size (3.2)
+                    details.reason = details.reason or "VALUE_TOO_LARGE"  # the transport rejected a message as too large (3.2)
                     self.notify(None, "fatal", details.error(refused=details.reason in FORBIDDEN))
                     return
                 pause = details.retry_after if len(self.nodes.known) == 1 else 0.0
@@ -219,7 +221,7 @@ class Session:
         self._said[what] = now
 
     def _back_off(self, at_least: float) -> None:
-        """Waits once every address has failed (3.5)."""
+        """Backs off after every address has failed (3.5)."""
         self._failures += 1
         rounds = self._failures - len(self.nodes.known)
         wait = min(MIN_BACKOFF * 2 ** min(rounds - 1, 10), MAX_BACKOFF) * random.uniform(0.5, 1) if rounds > 0 else 0.0
@@ -304,7 +306,9 @@ class Session:
         return kind == "job_ended"
 
     def _move(self, stream: Stream, address: str) -> None:
-        """Moves to another node as soon as it can connect to that node, and otherwise stays (3.6)."""
+        """Moves the stream to another node as soon as a connection to that node succeeds. Otherwise the stream stays where it is
+        (3.6).
+        """
         address = self.nodes.meant(address, stream.address)
         channel = self.nodes.connect(address)
         try:
@@ -337,7 +341,7 @@ class Session:
                     return
 
     def _assign(self, stream: Stream, kind: str, body: Any) -> None:
-        """Handles an assignment. The slot holds it only once all of its operator state has arrived (4.6)."""
+        """Handles an assignment. The slot holds the attempt only once all the attempt's operator state has arrived (4.6)."""
         if kind == "assign":
             self._assigning = body, []
         elif self._assigning and self._assigning[0].fencing_token == body.fencing_token:
@@ -403,7 +407,7 @@ class Inbox:
         self._ended = math.inf  # when the first unhandled event that ends an attempt arrived
 
     def put(self, stream: Stream | None, kind: str, body: Any = None) -> None:
-        if kind in ("input", "watermark"):  # not an event: records wait, and events overtake them
+        if kind in ("input", "watermark"):  # not an event: events are handled ahead of waiting records
             self.inputs.append(body)
             self.wake.set()
             return
@@ -416,5 +420,5 @@ class Inbox:
         return any(kind in ENDS for _, kind, _ in self.events.copy())
 
     def ignored(self) -> float:
-        """Returns how many seconds the end of an attempt has been waiting here, because user code does not return."""
+        """Returns for how many seconds an attempt-ending event has gone unhandled because user code has not returned."""
         return time.monotonic() - self._ended if self._has_end() else 0.0

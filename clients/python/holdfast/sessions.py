@@ -24,7 +24,9 @@ def _overlap(one: Session, other: Session) -> bool:
 
 
 def _merge(sessions: Iterable[Session], start: int, end: int) -> Merged:
-    """Merges a new session with the sessions that it overlaps or touches. Returns the merged session, and those sessions."""
+    """Merges a new session with the sessions that it overlaps or touches. Returns the merged session, and the sessions that it
+    absorbed.
+    """
     joined = sorted([session for session in sessions if session[0] <= end and start <= session[1]])
     return (min(start, joined[0][0]), max(end, joined[-1][1])) if joined else (start, end), joined
 
@@ -42,8 +44,8 @@ def _merge_parts(held: Parts, start: int, end: int) -> Merged:
 
 
 class Sessions(WindowOperator):
-    """Windows that end when a key has had no value for a gap. A session that grows keeps its timer. When that timer fires too
-    early, it sets another.
+    """Windows that end when a key has received no value for the length of the gap. A session that grows keeps its timer. When
+    that timer fires too early, the operator sets another timer.
 
     The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
     emit results are computed from both. If a session changes after it has emitted a result, a note of its former bounds stays in
@@ -53,7 +55,7 @@ class Sessions(WindowOperator):
     _fields = SESSION
 
     def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
-        """Handles values that fall into the only session of their key while it is open, and leaves the others to `take`."""
+        """Handles values that fall into their key's only session while that session is open. Passes other values to `take`."""
         if self._inputs.exist:
             return take
         table, gap, clock = self._table, self._windows.gap, self._time
@@ -103,8 +105,8 @@ class Sessions(WindowOperator):
         return True
 
     def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
-        """Returns, for each key, its rows and the one session that they all fall into: its former start, its start, its end and
-        its accumulator. The session is None if the rows may create or merge several sessions."""
+        """Returns, for each key, the key's rows and the single session that they all fall into. A session consists of its former
+        start, its start, its end and its accumulator. The session is None if the rows may create or merge several sessions."""
         gap, reached, groups = self._windows.gap, self._time.reached, rows_by(entries)
         if not self._has_room(groups, min((span[1] - span[0]) // gap + 1, max(map(len, groups.values())))):
             return None
@@ -183,7 +185,7 @@ class Sessions(WindowOperator):
             self._put_session(held, whole, Occasion(revision=True, optional=True))
 
     def _merged(self, held: Parts, parts: list[Session]) -> Any:
-        """Returns the accumulator of some parts together, or None."""
+        """Returns the merged accumulator of the given parts, or None."""
         whole = None
         for part, _ in parts:
             whole = held[part][1] if whole is None else self._accumulators.merge(whole, held[part][1])
@@ -243,8 +245,8 @@ class Sessions(WindowOperator):
         self._state.put(held)
 
     def _renew(self, held: Parts, session: Session, reached: int) -> None:
-        """Schedules the next result of a session whose provisional inputs have changed. A note with its own bounds marks it as
-        stale."""
+        """Schedules the next result of a session whose provisional inputs have changed. The session is marked as stale by a note
+        that holds its own bounds."""
         if session[1] - 1 <= reached:
             self._note(held, session)
         elif self._plan.early:
@@ -260,7 +262,9 @@ class Sessions(WindowOperator):
         self._keep(held, accumulator)
 
     def _put_session(self, held: Parts, session: Session, why: Occasion) -> None:
-        """Emits the result of a session. If it replaces others, it withdraws them, and is a revision."""
+        """Emits the result of a session. If the result replaces earlier results, it is emitted as a revision, and the earlier
+        results are withdrawn.
+        """
         start, end = session
         own = [start] if not self._inputs.exist else sorted(part for part in held if start <= part < end)
         if held.changed:
@@ -298,8 +302,8 @@ class Sessions(WindowOperator):
         self._tidy(held, at)
 
     def _passed(self, held: Parts) -> None:
-        """Handles data time. If an open session replaces a result that is becoming final, it emits its result so far, so that no
-        table is left without a row for it."""
+        """Handles data time. If an open session replaces a result that is becoming final, the session emits its result so far, so
+        that no table is left without a row for the session."""
         reached, early = self._time.reached, bool(self._plan.early)
         expired = [note for note in held.notes if note[1] - 1 + self._lateness <= self._time.data_time]
         for session in self._sessions(held) if expired and self._results.stamps else ():

@@ -179,18 +179,20 @@ class Settings:
         self._checkpoint.incremental, self._incremental_set = on, True
 
     def set_state_backend(self, name: str, *, memory_max_size: int = 0, options: dict[str, str] | None = None) -> None:
-        """Sets where working state is kept: memory, filesystem, rocksdb, or the name of a factory that the nodes have.
-        `memory_max_size` limits one named state of a subtask on the memory backend, in bytes."""
+        """Sets where working state is kept: memory, filesystem, rocksdb, or the name of a backend factory registered on the
+        nodes. `memory_max_size` limits one named state of a subtask on the memory backend, in bytes."""
         self._backend = job.StateBackend(name=name, memory_max_size=memory_max_size, options=options or {})
 
     def set_restart_strategy(self, strategy: job.RestartStrategy) -> None:
-        """Sets one of RestartStrategies. If the configuration has none either, the cluster decides."""
+        """Sets the restart strategy, which comes from RestartStrategies. If neither the program nor the configuration sets one,
+        the cluster decides.
+        """
         self._restart = strategy
 
     def on_record_error(self, errors: RecordErrors) -> None:
         """Sets what happens to a record on which a deserializer, a key selector, a function or a serializer fails: `fail()`,
         `retry()`, `skip()` or `dead_letter(sink)`. It overrides execution.record-errors.action, and the `on_record_error` of a
-        stream or sink overrides it for that operator."""
+        stream or sink overrides this setting for that operator."""
         self._errors = checked(errors)
 
     def enable_strict_time(self) -> Any:
@@ -200,8 +202,8 @@ class Settings:
         return self
 
     def set_max_idle_lag(self, lag: Duration) -> Any:
-        """Sets how long closed windows are kept for the records of a partition that is silent while other partitions deliver. The
-        default is 5 minutes. It has no effect in strict time."""
+        """Sets how long closed windows are kept in case records still arrive from a partition that is silent while other
+        partitions deliver records. The default is 5 minutes. It has no effect in strict time."""
         self._max_idle_lag = milliseconds("the max idle lag", lag)
         return self
 
@@ -220,7 +222,7 @@ class Settings:
         )
 
     def set_working_copy_size(self, size: int) -> None:
-        """Sets roughly how many bytes of state a slot keeps in memory before it drops the oldest; 128 MiB by default."""
+        """Sets roughly how many bytes of state a slot keeps in memory before it evicts the oldest entries; 128 MiB by default."""
         self.copy_bytes = _positive("the size of the working copy", size)
 
     def restore(self) -> job.RestoreFrom | None:

@@ -9,7 +9,7 @@ from typing import Any
 
 STOPPING = (signal.SIGINT, signal.SIGTERM)
 
-_before: dict[Any, Any] = {}  # the handlers that the program had, while those of a job are installed
+_before: dict[Any, Any] = {}  # the program's original handlers, saved while a job's handlers are installed
 _forking = threading.local()  # `mask`: the signals that were blocked before this thread began to fork
 
 
@@ -54,7 +54,9 @@ def _unblock() -> None:
 
 
 def _in_child() -> None:
-    """Gives a forked child the handlers that the program had: the child runs no job, so nobody would act on a noted signal."""
+    """Restores the program's original handlers in a forked child. The child runs no job, so nothing would act on a recorded
+    signal.
+    """
     _restore()
     _unblock()
 

@@ -1,4 +1,4 @@
-"""The outputs of an attempt: printed lines, a producer in this process, or the host that publishes them."""
+"""The outputs of an attempt: printed lines, a producer in this process, or the host, which publishes the records."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def record_of(result: Any) -> ProducerRecord:
 
 
 def timed(serializer: Callable[[Any], Any], time_: Callable[[], int | None]) -> Callable[[Any], ProducerRecord]:
-    """Gives each record the time of its value, unless it has one."""
+    """Gives each record the timestamp of its value, unless the record already has a timestamp."""
 
     def serialize(value: Any) -> ProducerRecord:
         record = record_of(serializer(value))
@@ -63,8 +63,8 @@ def timed(serializer: Callable[[Any], Any], time_: Callable[[], int | None]) -> 
 
 
 def writable(timestamp: int) -> int:
-    """Replaces a time that a default broker would reject with the current time. An example is the end of a daily window with
-    early results.
+    """Replaces a timestamp with the current time if a broker with default settings would reject it. An example of such a
+    timestamp is the end of a daily window with early results.
     """
     now = time.time_ns() // 1_000_000
     return timestamp if 0 <= timestamp <= now + MOST_AHEAD else now
@@ -120,7 +120,7 @@ class Output:
         del self.rows[length:]
 
     def take(self) -> Any:
-        """Returns the output since the last call, which is empty or None if there is none."""
+        """Returns the output since the last call. The result is empty or None if there is no output."""
 
     def write(self, held: Any) -> None:
         """Lets it out."""
@@ -186,8 +186,8 @@ class BatchPace:
 
     def __init__(self) -> None:
         self.room = self.LEAST
-        self._since = self._full = 0  # the first output_seq with this size, and the newest full one
-        self._way = self.LATE  # seconds of the quickest answer, taken as the round trip time
+        self._since = self._full = 0  # the first output_seq with this size, and the newest full batch
+        self._way = self.LATE  # the quickest answer in seconds, used as the round trip time
         self._sent_at: deque[tuple[int, float]] = deque(maxlen=64)
 
     def sent(self, seq: int, full: bool) -> None:
@@ -220,7 +220,7 @@ class Published:
         self.ids = {sink.operator_uid: sink.id for sink in assign.sinks}
         self.outputs: list[Any] = []  # each with `send`, and as long as what it has
         self.sent = self.kept = 0
-        self.moves = False  # some of it goes to other subtasks
+        self.moves = False  # some of the output goes to other subtasks
         self.pace = BatchPace()
         self._sent_at = time.monotonic()
         self._window, self._link, self._inbox = window, link, inbox
@@ -231,8 +231,8 @@ class Published:
 
     @property
     def room(self) -> int:
-        """Returns the size limit of a batch for other subtasks. If one record's output exceeds the window, it is sent in a few
-        large batches.
+        """Returns the size limit of a batch for other subtasks. If one record's output exceeds the send window, that output is
+        sent in a few large batches.
         """
         return BATCH_BYTES if self.sent - self.kept >= self.limits.outputs_in_flight else self.pace.room
 
@@ -263,8 +263,8 @@ class Published:
             self.send()
 
     def full(self) -> bool:
-        """Reports whether the window is full. It must have room for one batch of each sink, so that all can be sent at a barrier
-        (12.3).
+        """Reports whether the send window is full. The window must have room for one batch of each sink, so that all those
+        batches can be sent at a barrier (12.3).
         """
         if not self.outputs:
             return False
@@ -332,7 +332,7 @@ class HostOutput(Output):
             self._special = {i: record for i, record in self._special.items() if i < length}
 
     def _check(self, record: ProducerRecord) -> int:
-        """Checks a record, and returns its size apart from its key and value, which is at least 1."""
+        """Checks a record, and returns its size excluding the key and the value. That size is at least 1."""
         complete(record)
         if record.topic and record.topic not in self._topics:
             raise JobProgramError(f"sink {self._uid!r}: declare the topic {record.topic!r}, as KafkaSink(..., topics=[...])")

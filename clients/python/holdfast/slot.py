@@ -55,7 +55,7 @@ class Slot:
         self.next: tuple[Stream, Any] | None = None
         self._finished, self._failed = 0, (0, pb.Failed())
         self._readers: list[threading.Thread] = []
-        self.busy = self.divides = False  # it has an attempt; lists and maps may be large
+        self.busy = self.divides = False  # the slot has an attempt; lists and maps may be large
         self.looks_at_sizes = False  # an attempt found an oversized value, but not the record that caused it
         self._attempt: Attempt | None = None
         self.session.progress, self.session.report, self.session.peek = self._progress, self._report, self._peek
@@ -88,7 +88,7 @@ class Slot:
                     self.handle(*self.inbox.events.popleft())
                 if self.next is None and not (self.stopping or self.ended or self.fatal):
                     self.inbox.wake.wait()
-        except BaseException as error:  # a bug: the program must not wait for this slot for ever
+        except BaseException as error:  # a bug: the program must not wait for this slot forever
             self.fatal = error
         self.session.close()
         for reader in self._readers:
@@ -111,7 +111,7 @@ class Slot:
         return None if attempt is None else attempt.task.function_times
 
     def _report(self, beat: pb.Heartbeat) -> None:
-        """Adds the reports of section 18 of the protocol to a heartbeat."""
+        """Adds the reports defined in section 18 of the protocol to a heartbeat."""
         beat.log_lines.extend(self._log_lines.take())
         attempt = self._attempt
         if attempt is not None and attempt.id == beat.source.attempt:

@@ -23,7 +23,7 @@ from .sinks import octets
 from .timewindows import milliseconds
 from .watermarks import millis, takes_two
 
-PART_BYTES = 1 << 20  # the size limit of one message of an answer, unless a single value is larger
+PART_BYTES = 1 << 20  # the size limit of each message in an answer, unless a single value is larger
 VALUE_BYTES = 3 << 20
 
 
@@ -78,7 +78,9 @@ class Timestamps:
     """Computes the timestamps from which the node derives watermarks. It leaves out records that fail: the chain reports them."""
 
     def __init__(self, reading: Crossing, path: Sequence[Node]) -> None:
-        """`path` leads from the operator that takes the records, through maps and filters, to the one with the assigner."""
+        """`path` leads from the operator that takes the records, through maps and filters, to the operator with the timestamp
+        assigner.
+        """
         self._reading, self._functions = reading, [instance(node.function) for node in path[1:]]
         self._steps = []
         for node, function in zip(path[1:], self._functions):

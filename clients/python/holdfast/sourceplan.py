@@ -42,7 +42,9 @@ def further_uid(source: Any) -> str:
 
 
 def take_records(env: Graph, source: Node) -> Node:
-    """Adds the operator that takes the records of a source on the nodes, and deserializes them. `settle` names it."""
+    """Adds the operator that takes the records of a source on the nodes, and deserializes them. `settle` gives the operator its
+    name.
+    """
     node, given = env.add(Node("", "Map: ", starts_chain=True, row_type=source.row_type)), source.deserializer
     if given is None or isinstance(given, type) or get_origin(given):
         if _format(source.source).startswith("debezium") and parts(given)[0] is not Change:
@@ -108,7 +110,7 @@ class SourcePlan:
         self.steps += [simple.Step(uid=node.uid, built_in=simple.BuiltIn()) for node in nodes if node.built_in is not None]
 
     def proto(self, submitted: job.SubmitResponse, process: str) -> simple.Plan:
-        """Returns the plan for one generation of the job. A node has a slot for each subtask of the steps."""
+        """Returns the plan for one generation of the job. The node gets a slot for each subtask of the steps."""
         uids = {step.uid for step in self.steps}
         slots = sum(operator.parallelism for operator in submitted.spec.operators if operator.uid in uids)
         return simple.Plan(

@@ -48,7 +48,7 @@ class SplitTimes:
         return Place(*split, self._offset(record))
 
     def _take(self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], now: int) -> None:
-        """Notes records of one split, in order, given their timestamps and their indexes in the batch."""
+        """Records the timestamps of one split's records, in order, given the timestamps and the records' indexes in the batch."""
         low, high, name = min(times), max(times), split[1:]
         if not split[1]:
             return  # revisions that came through a topic
@@ -93,8 +93,8 @@ class SplitTimes:
     def _look_for_disorder(
         self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], before: Newest | None
     ) -> None:
-        """Warns about the first record that is further out of order than the watermark strategy allows, and names the record that
-        it follows.
+        """Warns about the first record that is further out of order than the watermark strategy allows, and names the earlier
+        record with the higher timestamp.
         """
         bound: Any = self._bound
         if times[0] >= (before.time if before else times[0]) - bound and sorted(times) == times:

@@ -1,4 +1,6 @@
-"""Stages, at which the first step of a record (collecting) ends and the second step (processing) begins."""
+"""Stages. A record is handled in two steps, collecting and processing, and a stage is where the first step ends and the second
+begins.
+"""
 
 from __future__ import annotations
 
@@ -23,13 +25,13 @@ Each = Callable[[Any], Any]
 Columns = Callable[[list[Any], Sequence[int]], None]
 """Takes the values of a batch, and the indexes of the records that they came from."""
 Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
-"""Handles values together with the entries of their keys and their times, and emits nothing. If it returns False it has changed
-nothing.
+"""Handles values together with their keys' state entries and their timestamps, and emits nothing. If it returns False, it has
+changed nothing.
 """
 
-PIECE = 512  # records whose decoded values fit into the CPU cache
+PIECE = 512  # how many records' decoded values fit into the CPU cache
 FEWEST_COMBINED = 4  # values
-UNCOMBINED = 16  # batches handled value by value after one that could not be combined
+UNCOMBINED = 16  # how many batches go value by value after one fails to combine
 
 log = logging.getLogger("holdfast")
 
@@ -39,7 +41,7 @@ def nothing(*_: Any) -> None:
 
 
 def _released(values: list[Any], first: int, end: int) -> Iterator[list[Any]]:
-    """Yields a part of a list in pieces, and replaces each piece by Nones when the next one is asked for."""
+    """Yields a part of a list in pieces, and replaces each piece with Nones when the next piece is requested."""
     for start in range(first, end, PIECE):
         stop = min(start + PIECE, end)
         yield values[start:stop]
@@ -66,7 +68,7 @@ class Stage:
         self.combine: Combine | None = None  # handles many values at once, if no user function sees them
         self._without_combining = 0  # remaining batches that are not combined
         self.reads_values = True  # False: the operator needs only keys and times
-        self._owns_values = False  # nobody else has the list of values
+        self._owns_values = False  # no other code refers to the list of values
         self._missed = False  # the working copy lacked keys of the previous batch
         self.puts_out = False  # this stage or a later one emits records to the host
         self.values: list[Any] = []
@@ -80,8 +82,8 @@ class Stage:
             self.behind.publishes()
 
     def reach(self, start: int, stop: int) -> int:
-        """Returns the record up to which this stage can catch up with other stages. Catching up is never interrupted, so its
-        steps are short if they could emit more than fits into the send window (12.3)."""
+        """Returns the record up to which this stage can catch up with other stages. Catching up is never interrupted, so it
+        proceeds in short steps if it could otherwise emit more than fits into the send window (12.3)."""
         return start + 1 if self.puts_out else stop
 
     def clear(self) -> None:
@@ -105,7 +107,9 @@ class Stage:
         (self.values, self.keys, self.records), self._owns_values = columns, True
 
     def _handed(self, first: int, end: int) -> Iterable[Any]:
-        """Returns values to process. Gathered values are freed soon after their turn, while they are still in the cache."""
+        """Returns values to process. Gathered values are freed soon after they are processed, while they are still in the CPU
+        cache.
+        """
         if not self._owns_values or end - first <= PIECE:
             return self.values[first:end]
         return chain.from_iterable(_released(self.values, first, end))
@@ -150,7 +154,9 @@ class Stage:
                 )
 
     def leave_out(self, failed: Container[int]) -> None:
-        """Drops the values of records that have failed since, in another of their values or in another stage."""
+        """Drops the values of records that have failed since they were collected. A record may fail on another of its values, or
+        in another stage.
+        """
         kept = [record not in failed for record in self.records]
         self.values, self.keys = list(compress(self.values, kept)), list(compress(self.keys, kept))
         self.records = list(compress(self.records, kept))
@@ -187,8 +193,8 @@ class Stage:
                 self.entries[i] = list(map(table.entries.__getitem__, self.keys))
 
     def run(self, start: int, stop: int, inbox: Any) -> int:
-        """Processes the records from start to stop, and ends after the current record if the inbox has an event. Returns the next
-        record."""
+        """Processes the records from `start` to `stop`, but returns after the current record if the inbox has an event. Returns
+        the index of the next record."""
         records, call = self.records, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
         self.task.several, self.operator.keyless = False, self.keyless
@@ -220,7 +226,7 @@ class Stage:
     def _run_tables(self, first: int, end: int, inbox: Any) -> int | None:
         """Processes values for any number of tables. Returns the next record if it ends early."""
         records, call, operator, left = self.records, self.call, self.operator, iter(self.keys[first:end])
-        spare = SimpleNamespace(), repeat(None)  # the loop itself sets two tables, which is much faster than a loop inside it
+        spare = SimpleNamespace(), repeat(None)  # the outer loop sets two tables directly, much faster than a nested loop
         columns: Any = [(table, iter(entries[first:end])) for table, entries in zip(self.tables, self.entries)]
         (one, of_one), (two, of_two), *more = columns + [spare] * (2 - len(columns))
         self.task.hand = records, left, end
@@ -282,13 +288,13 @@ class Stage:
         return stop
 
     def note(self, start: int, stop: int) -> None:
-        """Saves everything that `run` may change for these records, so that it can be undone."""
+        """Saves everything that `run` may change for these records, so that the changes can be undone."""
         first, end = bisect_left(self.records, start), bisect_left(self.records, stop)
         for table, entries in zip(self.tables, self.entries):
             self.task.undo.entries_of(table, entries[first:end])
 
     def run_one(self, i: int) -> None:
-        """Processes one value so that it can be undone. If it may be retried, the function gets a copy."""
+        """Processes one value in a way that can be undone. If the value may be retried, the function gets a copy."""
         values = self.values
         if self.task.retries and not self.task.reuses_objects:
             kept, values[i] = values[i], copied(values[i])

@@ -18,7 +18,7 @@ _PLACE = struct.Struct(">4q")
 _TIMES = struct.Struct(">qq")
 
 Place = tuple[int, int, int, int]
-"""Distinguishes the origins of one key: the start and the end of a window, or the times and numbers of joined values."""
+"""Distinguishes the origins of one key. It is either a window's start and end, or the timestamps and numbers of joined values."""
 
 
 class Stamp(NamedTuple):
@@ -39,7 +39,7 @@ class Stamp(NamedTuple):
 
 
 class Label(NamedTuple):
-    """Says that a value follows from a provisional or revised result."""
+    """Marks a value as derived from a provisional or revised result."""
 
     stamp: Stamp | None  # None unless the value can be withdrawn
     revision: bool  # this result may replace one that was already emitted
@@ -67,5 +67,7 @@ def origin_of(uid: str, key: bytes, place: Place) -> bytes:
 
 
 def header_of(stamp: Stamp, time: int, lag: int) -> tuple[str, bytes]:
-    """Returns the header for an upsert sink whose results may change for `lag` ms after data time has passed them."""
+    """Returns the header that tells an upsert sink that results may change for `lag` ms after data time has passed their
+    timestamps.
+    """
     return HEADER, stamp.encode() + _TIMES.pack(time, min(time + lag, END_OF_TIME))

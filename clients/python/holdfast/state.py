@@ -48,7 +48,7 @@ class State:
                 self._hold = decoded.holder(self._hold, self._short, self._read_soon)
 
     def _hold_bounded(self, value: Any) -> Any:
-        """Rejects an oversized value immediately, so that the record that caused it is the one that fails."""
+        """Rejects an oversized value immediately, so that the record that produced the value is the one that fails."""
         held = self._keep(value)
         if len(held) > self._short:
             table = self._table
@@ -100,7 +100,7 @@ class ValueState(State, Generic[T]):
         table = self._table
         entry = table.current
         entry.value = value
-        if entry.generation != table.generation:  # Table.put, without a call
+        if entry.generation != table.generation:  # Table.put, inlined to save a call
             entry.generation = table.generation
             table.dirty.append(entry)
 
@@ -159,7 +159,7 @@ class TextState(ValueState[str]):
 
 
 class HeldValueState(ValueState[T]):
-    """A value that has a TTL, or that is mutable. A function creates a new default each time."""
+    """A value state for values that have a TTL or are mutable. Each default is created by a function call."""
 
     __slots__ = ()
     _read_soon = True
@@ -182,7 +182,7 @@ class HeldValueState(ValueState[T]):
                     return self._default()
             elif self._refreshes() and at != now:
                 self._put(held)
-        if self._makers and (make := self._makers.get(held)) is not None:  # Decoded.give, without a call
+        if self._makers and (make := self._makers.get(held)) is not None:  # Decoded.give, inlined to save a call
             return make()
         try:
             return self._give(held)
@@ -198,7 +198,7 @@ class HeldValueState(ValueState[T]):
         if self._makers and entry.value != held:
             self._makers.pop(entry.value, None)  # freed now, while the old value is still in the CPU cache
         entry.value = held
-        if entry.generation != table.generation:  # Table.put, without a call
+        if entry.generation != table.generation:  # Table.put, inlined to save a call
             entry.generation = table.generation
             table.dirty.append(entry)
 
@@ -269,7 +269,7 @@ class ListState(State, Generic[T]):
 
     def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
         super().__init__(table, copy, ttl, default)
-        self._plain = copy.divides and not self._ttl_ms  # an element needs no time, and the list as a whole has no limit
+        self._plain = copy.divides and not self._ttl_ms  # elements need no timestamp, and the whole list has no size limit
 
     def get(self) -> list[T]:
         """Returns a copy of the list."""
@@ -429,7 +429,7 @@ class MapState(State, Generic[K, V]):
         raise StateError(f"the iterator of the state {self._table.name!r} is used after its record; `items()` gives a copy")
 
     def between(self, first: K, end: K) -> list[tuple[K, V]]:
-        """Returns the entries from a first key up to, but not including, a second one, in the order of the encoded keys."""
+        """Returns the entries in a key range that includes its start and excludes its end, in the order of the encoded keys."""
         keys = self._ordered().between(self._keys.encode(first), self._keys.encode(end))
         return [(key, value) for key in map(self._keys.decode, keys) if (value := self.get(key)) is not None]
 

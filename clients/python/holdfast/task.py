@@ -1,5 +1,5 @@
-"""The chain of operators of one attempt. Records are handled in two steps: `collect` takes a whole batch up to the first
-operators with effects, the stages, and `run` goes through those record by record."""
+"""The chain of operators of one attempt. Records are handled in two steps. First, `collect` takes a whole batch as far as the
+stages, which are the first operators with side effects. Then `run` passes the records through the stages one by one."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def _only(results: list[Any]) -> Any:
 
 
 def _afresh(call: Callable[..., Any], keep: Any, copies: bool, value: Any, *more: Any) -> Any:
-    """Calls a function so that it can be called again with the same value. A generator runs here, in `keep`."""
+    """Calls a function in a way that lets it be called again with the same value. A generator runs here, in `keep`."""
     result = call(copied(value) if copies else value, *more)
     return result if keep is None else next(keep(iter([result])))
 
@@ -68,7 +68,7 @@ class Task:
         self.state_ids = {(state.operator_uid, state.state_name): state.id for state in assign.state_ids}
         self.key_types = {keys.operator_uid: keys.type for keys in assign.key_types}
         self.leaving = {(edge.operator_uid, edge.input): edge for edge in assign.outputs}
-        self.heads: dict[int, Head] = {}  # by edge number; empty if the chain has a source
+        self.heads: dict[int, Head] = {}  # keyed by edge number; empty if the chain has a source
         self.made: dict[Any, Any] = {}  # the objects that the inputs of an operator share
         self._opened: dict[str, tuple[Operator, Any]] = {}
         self._origin: Head | None = None  # of the batch in hand
@@ -86,14 +86,14 @@ class Task:
         self.together = 1  # how many records the failed call had
         self.tolerance: Tolerance | None = None  # receives failed records; without it, the attempt fails
         self.undo: Any = None  # an Undo, if there is a tolerance
-        self.failed: dict[int, Failed] = {}  # failed records of the batch, until the earlier ones are done
+        self.failed: dict[int, Failed] = {}  # the batch's failed records, held until earlier records are done
         self.retries = False  # some policy retries units
         self.totals, self.units = Totals(), Units(self)
         self.metrics, self.samples, self.function_times = Registry(), Samples(self.timestamp), FunctionTimes()
         self._collect = self.function_times.marked(self._deserialize_and_pass, assign.operator_uid)
         self.ended = {(record.topic, record.partition, record.offset) for record in assign.failed_records}
         self.deserialize: Callable[[list[Any]], list[Any]] = list
-        self.makes_new_values = False  # the deserializer is known to return no object twice
+        self.makes_new_values = False  # the deserializer is known never to return the same object twice
         self._gaps = False  # the deserializer may have skipped records of the batch
         self._indexes: list[int] = []  # 0, 1, 2 and so on; a range would make an object for each number of each batch
         self.head: Columns = nothing
@@ -104,15 +104,15 @@ class Task:
         self.routed = pb.OutputBatch()  # the current batch, if another subtask has sent it
         self._settled = self._most = 0
         self.ask_due: Ask = _no_timers  # asks for timers that are due
-        self.ask_in_record: Ask = _no_timers  # the same in the middle of a record
+        self.ask_in_record: Ask = _no_timers  # like ask_due, but in the middle of a record
         self.strict, self.has_data_time, self.checkpoints = assign.strict_time, assign.data_time, assign.checkpoints_enabled
         self.closed_windows = {closed.operator_uid: closed.through_ms for closed in assign.closed_windows}
-        self.ended_through = {  # by operator, up to when the end of an earlier run emitted results
+        self.ended_through = {  # by operator, the time up to which an earlier run emitted results when it ended
             one.operator_uid: one.ended_through_ms for one in assign.closed_windows if one.HasField("ended_through_ms")
         }
         self.out_of_orderness = assign.max_out_of_orderness_ms if assign.HasField("max_out_of_orderness_ms") else None
         self.withdraws, self.withdrawals, self.max_state_bytes = assign.withdrawals, Routes(), assign.max_state_bytes
-        self.unstamped_through = {  # by operator, up to when earlier versions emitted unstamped results
+        self.unstamped_through = {  # by operator, the time up to which earlier versions emitted unstamped results
             of.operator_uid: of.unstamped_through_ms for of in assign.closed_windows if of.HasField("unstamped_through_ms")
         }
         self.label: Label | None = None  # the label of the result that a window or a join is emitting
@@ -131,7 +131,7 @@ class Task:
             self.outputs += letters.outputs  # those are not undone
 
     def look_at_sizes(self, most: int) -> None:
-        """Checks after each record whether a value of keyed state exceeds the given size, or stops checking if that is 0. The
+        """Checks after each record whether a value of keyed state exceeds the given size, or stops checking if the size is 0. The
         check is slow. It is used only after an attempt has found an oversized value during a flush, where the record that caused
         it is unknown."""
         self._most = most
@@ -166,8 +166,8 @@ class Task:
         return self.tolerance.count if self.tolerance is not None else 0
 
     def collect(self, records: list[Any], done: int = 0, first: int = 0, run_ends: Sequence[int] = ()) -> Missing:
-        """Runs the first step for some records, given the number of records before them and their first index in the batch.
-        Returns the keys that the second step needs and the working copy lacks."""
+        """Runs the first step for some records. The caller passes the number of earlier records, and the batch index of the first
+        record. Returns the keys that the second step needs and the working copy lacks."""
         if self._origin is None:
             self.origins.read(records, run_ends)
         else:
@@ -221,8 +221,8 @@ class Task:
             stage.take_gathered(columns)
 
     def _deserialize_all(self, records: list[Any]) -> list[Any]:
-        """Deserializes all records. Deserializers create new values, so those are not copied. A deserializer that returns the
-        same object twice is called record by record.
+        """Deserializes all records. Deserializers create new values, so the values are not copied. A deserializer that returns
+        the same object twice is called record by record.
         """
         values = self.deserialize(records)
         self._gaps = type(values) is WithGaps
@@ -254,7 +254,7 @@ class Task:
         return [next(held) if length else None for length in lengths]
 
     def next_place(self, records: list[Any], index: int) -> Place | None:
-        """Returns the source record that a record of a batch is or derives from, before it is collected."""
+        """Returns the source record that a batch record is or derives from. It is called before the record is collected."""
         if self._origin is None:
             self.origins.read(records[index : index + 1])
         else:
@@ -281,7 +281,7 @@ class Task:
         return time, self.origins.split(index), self.origins.offset(index)
 
     def current_label(self) -> Label | None:
-        """Returns the label of the current value, if it follows from a provisional or revised result."""
+        """Returns the label of the current value, if the value derives from a provisional or revised result."""
         if self.label is not None or not self.origins.has_labels:
             return None if self.label is PLAIN else self.label
         index = self.in_hand()
@@ -350,9 +350,9 @@ class Task:
         self, call: Callable[..., Any], values: list[Any], records: Sequence[int], operator: str, *more: Iterable[Any],
         keep: Callable[[Iterator[Any]], Iterator[Any]] | None = None, changes: bool = True,
     ) -> tuple[list[Any], list[Any], Sequence[int]]:
-        """Calls a function without side effects with each value, and with that value's item of `more`. Returns the results with
-        their values and records, omitting the records on which the function fails. `keep` gets each result before the next call.
-        `changes` says that the function may modify its value, so it needs a copy if it may be called again."""
+        """Calls a side-effect-free function with each value and the matching item of `more`. Returns the results with their
+        values and records, omitting the records on which the function fails. `keep` receives each result before the next call.
+        `changes` means that the function may modify its value, so the function gets a copy if it may be called again."""
         if self.retries:
             call, keep = self.units.retried(partial(_afresh, call, keep, changes and not self.reuses_objects), operator), None
         results: list[Any] = []
@@ -508,7 +508,7 @@ class Task:
                 raise
 
     def _run_together(self, stage: Stage, start: int, stop: int) -> bool:
-        """Runs a batch function, and undoes all that it did if it fails."""
+        """Runs a batch function, and undoes all its effects if it fails."""
         self.undo.begin()
         stage.note(start, stop)
         values = stage.values
@@ -539,7 +539,7 @@ class Task:
         for letters in self.tolerance.letters if self.tolerance is not None else ():
             letters.close()
         functions, self.functions = self.functions, []
-        with ExitStack() as closing:  # a failure to close one does not keep the others open
+        with ExitStack() as closing:  # if one fails to close, the others are still closed
             if self._loop is not None:
                 closing.callback(self._loop.close)
             for _, function in reversed(functions):

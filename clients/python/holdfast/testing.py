@@ -52,7 +52,7 @@ class DeadLetter(NamedTuple):
     operator: str
     """The uid of the operator whose code failed."""
     value: Any
-    """The value that was sent. For the other units, a dict with the key and what failed."""
+    """The value that was sent. For the other units, a dict with the key and the content that failed."""
     error: BaseException
 
 
@@ -163,8 +163,8 @@ class StreamTest:
     gives them one. `configure` gets the environment, for settings such as `env.on_record_error(skip())` and
     `env.enable_strict_time()`.
 
-    Values do not advance the watermark. On a cluster, the watermark follows them a few ms later. Whether a value that is more out
-    of order than its strategy allows is late then depends on timing, and the log names the first such value. Call `watermark` to
+    Values do not advance the watermark. On a cluster, the watermark follows them a few ms later. So if a value is more out of
+    order than its strategy allows, timing decides whether it is late. The log names the first such value. Call `watermark` to
     test either outcome."""
 
     def __init__(
@@ -310,13 +310,15 @@ class StreamTest:
         """Returns the values emitted since the last call. If the function returned several streams, pass the index of one. With
         `times`, each value is paired with its time. Timers of the same moment fire in a node's order, shorter keys first.
 
-        The tables of joins count as read when the test first looks at output or state, or moves time. Values that were sent
-        before are joined then, with the newest rows."""
+        The tables of joins count as read when the test first looks at output or state, or moves time. At that point, the values
+        sent earlier are joined with the newest rows."""
         self._finish_loading()
         return [row[:2] if times else row.value for row in self._results[stream].take()]
 
     def standing(self, stream: int = 0) -> list[Any]:
-        """Returns all values emitted since the test began, without those that have been withdrawn. An upsert table has these."""
+        """Returns all values emitted since the test began, without those that have been withdrawn. These are the values that an
+        upsert table would contain.
+        """
         self._finish_loading()
         return [row.value for row in self._results[stream].standing()]
 
@@ -354,13 +356,13 @@ class StreamTest:
         return rows
 
     def totals(self, uid: str) -> dict[str, int]:
-        """Returns an operator's totals since the test began, as `holdfast describe` counts it: records_in, records_out, late,
+        """Returns an operator's totals since the test began, as `holdfast describe` counts them: records_in, records_out, late,
         late_emitted, skipped, dead_lettered and revised. The uid of a source is the name of its parameter."""
         found = self._totals(uid)
         return {name: sum(getattr(totals, name) for totals in found) for name in COUNTS}
 
     def metrics(self) -> dict[str, float]:
-        """Returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram
+        """Returns the metrics of all functions since the last restart, keyed by their dot-separated groups and names. A histogram
         appears as NAME.count and NAME.sum. Metrics of the same name in several functions are added up."""
         self._finish_loading()
         self._task.metrics.read_gauges(every=0)

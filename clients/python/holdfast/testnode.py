@@ -55,7 +55,7 @@ class TestNode:
         return number
 
     def assign(self, key_types: list[job.KeyType]) -> pb.Assign:
-        """Returns the assignment of one subtask that has all operators."""
+        """Returns an assignment in which a single subtask runs all operators."""
         return pb.Assign(
             parallelism=1, event_time=True, data_time=True, withdrawals=True, checkpoints_enabled=True,
             strict_time=self.spec.strict_time,

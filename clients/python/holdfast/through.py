@@ -1,4 +1,4 @@
-"""A Kafka topic between two parts of a job. internal/engine/DESIGN.md, "Through a topic", describes its records."""
+"""A Kafka topic that connects two parts of a job. internal/engine/DESIGN.md, "Through a topic", describes its records."""
 
 from __future__ import annotations
 
@@ -28,7 +28,9 @@ JOB_SIZE, CUT_SIZE, DIGITS = 12, 8, 8
 MAX_ORIGINS = 500  # earlier jobs that may have unread records in a topic
 SERVERS = "bootstrap.servers"
 REVISION, TIME = "__holdfast.revision", "__holdfast.timestamp"
-"""The headers of a record that comes from a revised result, and of one with a time that Kafka would refuse as its timestamp."""
+"""Two record headers. The first marks a record that derives from a revised result. The second carries a time that Kafka would
+refuse as a timestamp.
+"""
 
 
 class ThroughSink:
@@ -54,8 +56,8 @@ class ThroughSink:
 
 
 class Lineage:
-    """Tracks the jobs whose records belong to this job: the job itself, and the jobs whose snapshots it descends from, up to
-    their cuts.
+    """Tracks the jobs whose records belong to this job: the job itself, and the jobs whose snapshots it descends from. An
+    ancestor's records count only up to the cut of its snapshot.
     """
 
     def __init__(self, job_id: str = "") -> None:
@@ -92,7 +94,7 @@ class Lineage:
 
 
 class Passing:
-    """Converts each value into a record. It is a function of the task, so it is notified of each cut."""
+    """Converts each value into a record. It is registered as one of the task's functions, so it is notified of each cut."""
 
     def __init__(self, task: Task, stage: Stage, given: Input, codec: Crossing) -> None:
         self._task, self._stage, self._selector, self._codec = task, stage, given.selector, codec
@@ -222,9 +224,9 @@ def _before(node: Node, found: set[str]) -> set[str]:
 
 
 def strategies(nodes: Iterable[Node], interval_ms: int) -> dict[str, WatermarkStrategy]:
-    """Returns the watermark strategies of a job's sources. A topic between two parts takes its time from its writer. A cluster
-    before version 7 uses timestamps instead. Records are then as far out of order as before the topic, plus the disorder that
-    several writers add within one checkpoint."""
+    """Returns the watermark strategies of a job's sources. A topic that connects two parts takes its event time from its writer.
+    A cluster before version 7 uses record timestamps instead. In that case, records are as far out of order as before the topic,
+    plus the disorder that several writers add within one checkpoint."""
     nodes = list(nodes)
     found = {node.uid: node.watermarks or WatermarkStrategy() for node in nodes if node.source is not None}
     for node in nodes:
@@ -238,8 +240,8 @@ def strategies(nodes: Iterable[Node], interval_ms: int) -> dict[str, WatermarkSt
 
 
 def align(nodes: Iterable[Node], parallelism: int) -> None:
-    """Sets the parallelism around a topic. It is written with the parallelism of the previous operator, and read with that of the
-    next.
+    """Sets the parallelism on both sides of a topic. The topic is written with the parallelism of the previous operator, and read
+    with the parallelism of the next operator.
     """
     for node in nodes:
         if isinstance(node.sink, ThroughSink):
@@ -250,7 +252,7 @@ def align(nodes: Iterable[Node], parallelism: int) -> None:
 
 
 def check_topics(nodes: Iterable[Node], operators: Iterable[job.Operator]) -> None:
-    """Rejects a topic between two parts of the job if another operator of the job reads or writes it."""
+    """Rejects a topic that connects two parts of the job if another of the job's operators reads or writes that topic."""
     found = {operator.uid: operator for operator in operators}
     for node in nodes:
         if not isinstance(sink := node.sink, ThroughSink):

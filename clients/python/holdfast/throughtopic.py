@@ -1,4 +1,4 @@
-"""The reading side of a topic between two parts of a job."""
+"""The reading side of a topic that connects two parts of a job."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ class KafkaTopic:
     """A topic for `through`. Nothing else may write to it.
 
     `properties` are those of a KafkaSource. In the mode EXACTLY_ONCE the nodes write to the topic, and take their connection
-    settings from the same properties. `publisher_properties` override them. Write passwords there as for an EXACTLY_ONCE
-    KafkaSink.
+    settings from the same properties. `publisher_properties` override those properties. Write passwords in the same way as for an
+    EXACTLY_ONCE KafkaSink.
 
-    The topic must exist, unless it is `managed`. The job then creates it with the given number of `partitions`, or with four for
-    each subtask that reads it. Records stay for `retention_ms` after they have been read. A savepoint can be that old, and a copy
-    of the job can lag that far, without missing records. The cluster deletes the topic with the job's state, unless the job is
-    AT_LEAST_ONCE or one of its savepoints may need the topic. If the topic existed before the job, neither the topic nor its
-    records are ever deleted."""
+    The topic must exist, unless it is `managed`. The job creates a managed topic with the given number of `partitions`, or with
+    four for each subtask that reads it. Records stay for `retention_ms` after they have been read. A savepoint can be that old,
+    and a copy of the job can lag that far, without missing records. The cluster deletes the topic with the job's state, unless
+    the job is AT_LEAST_ONCE or one of its savepoints may need the topic. If the topic existed before the job, neither the topic
+    nor its records are ever deleted."""
 
     def __init__(
         self, name: str, properties: Mapping[str, Any], publisher_properties: Mapping[str, Any] | None = None, *,
@@ -106,7 +106,7 @@ class TopicClient(Client):
     """Creates, checks and trims a topic."""
 
     def prepare(self, source: TopicSource) -> None:
-        """Creates the topic if the job manages it, and checks that it is suitable as a topic between two parts of a job."""
+        """Creates the topic if the job manages it, and checks that the topic is suitable for connecting two parts of a job."""
         topic, parallelism = source.topic, source.parallelism
         created = topic.managed and self.ask(self._create, topic, topic.partitions or 4 * parallelism)
         (found,) = self.look_at([topic.name]).values()
@@ -169,7 +169,7 @@ class TopicClient(Client):
 
     def delete(self, positions: list[job.Position]) -> None:
         """Deletes the records before the given positions of one topic, without waiting. If the deletion fails, the next call
-        covers it.
+        deletes those records too.
         """
         name, read_id = positions[0].topic, positions[0].topic_id
         before = [TopicPartition(name, p.partition, p.next_offset) for p in positions if p.next_offset > 0]

@@ -1,7 +1,7 @@
 """Time in a chain: its watermark, and the timers of its operators (docs/protocol.md, 15).
 
 The nodes store the timers. This module holds only the changes that are not known to be stored, and the due timers that have not
-fired. While the working copy has all keys, it also has all timers."""
+fired. As long as the working copy holds all keys, this module also holds all timers."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from .units import fatal
 from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, WorkingCopy
 
 PAGE = 4096  # how many timers are fetched at a time, with the state of their keys
-SWEPT = 256  # how many timers are taken out together; an event interrupts them, and the rest are put back
+SWEPT = 256  # how many timers are dequeued together; after an event, the rest are put back
 MERGED = 16  # up to this many sorted timers per heap item, sorting beats the heap
-TRIM_FROM = 10_000  # changes that are remembered before the stored ones are dropped
+TRIM_FROM = 10_000  # how many changes are remembered before the stored ones are dropped
 LONGEST_NAME = 200  # characters
-MOST_AT_END = 1000  # event timers that the timers of one key may set once time has ended
+MOST_AT_END = 1000  # how many event timers one key's timers may set once time has ended
 NEVER = END_OF_TIME + 1
-SCALAR = {"int64": "int", "float64": "float", "bool": "bool"}  # types of keys, as nodes and as timers name them
+SCALAR = {"int64": "int", "float64": "float", "bool": "bool"}  # maps the nodes' key type names to the names that timers use
 Item = Any
 """Identifies a timer: its key or, in a co-partitioned subtask, its key and its key group."""
 
@@ -41,7 +41,7 @@ class Due(NamedTuple):
     next: int | None  # the time of the first timer that is not included
 
     def through(self, until: int) -> Due:
-        """Returns only the timers up to a time."""
+        """Returns only the timers up to the given time."""
         count = bisect_left(self.timers, True, key=lambda timer: read_timer(timer)[0] > until)
         if count == len(self.timers):
             return self
@@ -49,14 +49,17 @@ class Due(NamedTuple):
 
 
 Ask = Callable[[Table, "int | None", bytes], Due]
-"""Requests the timers of a state up to a time, or up to the node's clock if that is None, starting after a given timer."""
+"""Requests a state's timers up to the given time, starting after the given timer. A time of None means the node's clock."""
 Sweep = Callable[[int, list[Entry]], "tuple[int, dict[int, list[Any]]]"]
-"""Handles the event timers of one moment, given the entries of their keys in order. It stops after a timer if the attempt has an
-event. Returns how many it has handled, which may be none, and the keys that need another timer, by that timer's time."""
+"""Handles the event timers for one timestamp, given the entries of their keys in order. It stops after a timer if the attempt has
+an event. Returns the number of timers handled, which may be 0, and the keys that need another timer, grouped by that timer's
+time."""
 
 
 class Group(NamedTuple):
-    """Timers of one time that are set but not in the table yet. The node never hears of those that fire before a flush."""
+    """Timers with the same timestamp that are set but not yet in the table. Timers that fire before a flush are never sent to the
+    node.
+    """
 
     timestamp: int
     keys: list[Any]  # in the working copy's form; may repeat, or already have this timer
@@ -78,7 +81,7 @@ class Timers:
     def __init__(self, domain: Any, name: str, state_id: int, copy: WorkingCopy) -> None:
         self.domain, self.table = domain, Table(name, state_id, TimerValues(BYTES), Keys(), copy)
         copy.tables.append(self.table)
-        self.next = BEGIN_OF_TIME  # no timer that only the node knows is due before this
+        self.next = BEGIN_OF_TIME  # no timer known only to the node is due before this time
         self._until = BEGIN_OF_TIME - 1  # all timers up to this time were requested
         self._ahead: dict[int, list[Item]] = {}  # later timers by time, some of which are being flushed
         self._times: list[int] = []  # a heap of those times
@@ -102,7 +105,7 @@ class Timers:
         return True
 
     def set_all(self, group: Group) -> None:
-        """Sets timers of one time, outside of all units."""
+        """Sets several timers with the same timestamp, outside of any unit."""
         if (head := ahead_of(group.timestamp)) in self.groups:
             self.groups[head].keys.extend(group.keys)
         else:
@@ -133,7 +136,7 @@ class Timers:
         self._schedule([entry.key for entry in new], timestamp)
 
     def knows_all(self, timestamp: int) -> bool:
-        """Reports whether the node has returned all its timers for a time that `due` has reached."""
+        """Reports whether the node has returned all its timers for a timestamp that `due` has reached."""
         return self._limit is None or self._limit > behind(timestamp)
 
     def _entries(self, items: list[bytes]) -> list[Entry]:
@@ -149,7 +152,7 @@ class Timers:
         return self._ahead[timestamp]
 
     def take_others(self, timestamp: int) -> list[bytes]:
-        """Removes and returns further timers of the time that `due` has reached, at most SWEPT of them."""
+        """Removes and returns up to SWEPT more timers with the timestamp that `due` has reached."""
         last, order, together = behind(timestamp), self._order, self._sorted
         last = last if self._limit is None else min(last, self._limit)
         if order and order[0] <= last:
@@ -165,7 +168,7 @@ class Timers:
         return items
 
     def take_all(self, timestamp: int) -> list[bytes]:
-        """Removes and returns all further timers of the time that `due` has reached."""
+        """Removes and returns all remaining timers with the timestamp that `due` has reached."""
         return list(self._take(behind(timestamp)))
 
     def take_back(self, items: list[Item]) -> None:
@@ -175,7 +178,7 @@ class Timers:
             heapq.heappush(self._order, item)
 
     def delete_all(self, items: list[bytes]) -> None:
-        """Deletes timers that were taken out and have fired, outside of all units."""
+        """Deletes timers that were dequeued and have fired. It runs outside of any unit."""
         self.table.put_all(self._entries(items), None)
 
     def delete(self, item: Item) -> None:
@@ -201,7 +204,7 @@ class Timers:
         if table.undo is not None:
             table.undo.entry(table, entry)
         entry.value = value
-        if entry.generation != table.generation:  # Table.put, without a call
+        if entry.generation != table.generation:  # Table.put, inlined to save a call
             entry.generation = table.generation
             table.dirty.append(entry)
         return True
@@ -223,8 +226,8 @@ class Timers:
         self._sorted.sort(reverse=True)
 
     def due(self, until: int, ask: Ask, turn: Callable[[list[Item]], None]) -> Iterator[Item]:
-        """Yields and removes the timers up to a time in order, including those that are set meanwhile. `turn` is called with each
-        page.
+        """Yields and removes, in order, the timers up to the given time, including timers that are set during the iteration.
+        `turn` is called with each page.
         """
         after, more, by_clock = b"", self.next <= until, self.domain is TimeDomain.PROCESSING_TIME
         if more:
@@ -251,8 +254,8 @@ class Timers:
         yield from self._take(None)
 
     def _begin(self, until: int, stored: int) -> None:
-        """Makes the timers due that are set up to this time and were set after the generation `stored`. The node returns the
-        others.
+        """Marks timers as due if their time is at most the given time and they were set after the generation `stored`. The node
+        returns the other due timers.
         """
         times, passed = self._times, []
         while times and times[0] <= until:
@@ -265,7 +268,9 @@ class Timers:
         self.next = self._times[0] if self._times else NEVER
 
     def _trim(self) -> None:
-        """Forgets the changes that the node has stored. While all timers are known here, the timers that are set are kept."""
+        """Forgets the changes that the node has stored. As long as all timers are known locally, the timers that are still set
+        are kept.
+        """
         table = self.table
         self._complete &= table.copy.has_all_keys()
         for entry in [entry for entry in table.entries.values() if entry.generation <= table.acknowledged]:
@@ -306,18 +311,20 @@ class OperatorTime:
         self.fired_through = BEGIN_OF_TIME  # the latest event timer that the final watermark has fired
         self.passed = BEGIN_OF_TIME  # the data time whose timers have all fired
         self.final_through = BEGIN_OF_TIME  # data time, frozen while it catches up, so that new results do not overtake held ones
-        self._lag = 0  # how far its data time trails the subtask's, as upstream results may change
+        self._lag = 0  # how far its data time trails the subtask's, since upstream results may change
         self._ends_with_watermark = False
         self.loading = False  # it waits for its table, and none of its timers fires
         self.call: Callable[[int, Any, str], None] | None = None  # fires a timer of the current key
         self.sweep: Sweep | None = None  # fires many event timers at once
-        self.waiting: Any = None  # the Waiting of a user's function with event timers
+        self.waiting: Any = None  # the Waiting object of a user function with event timers
         self._builtin = False
         self._key_type: str | None = None  # the key type as timers name it, once a timer was set
         self._set_at_end: dict[Any, int] = {}  # by the keys
 
     def serve(self, function: Any, data_timers: int | None) -> None:
-        """Sets this object up for a window or a join, with the id of its state $data-time if the job has one."""
+        """Sets this object up for a window or a join. The argument is the id of the operator's `$data-time` state, if the job has
+        that state.
+        """
         self._builtin, self.loading = True, function.waits_for_tables
         if data_timers is not None:
             self.timers[DATA_TIME] = Timers(DATA_TIME, DATA_TIME, data_timers, self._task.copy)
@@ -382,7 +389,7 @@ class OperatorTime:
             self.set_timer(EVENT_TIME, timestamp, "")
 
     def items(self, timestamp: int, keys: list[Any]) -> list[bytes]:
-        """Returns the unnamed timers of some keys at a time."""
+        """Returns the unnamed timers of the given keys for one timestamp."""
         return timer_keys(timestamp, map(self._operator.keys.codec.encode, keys), self._type())
 
     def _type(self) -> str:
@@ -416,7 +423,7 @@ class OperatorTime:
             self.waiting.remove_timer(timestamp, name)
 
     def delete_former_timer(self, domain: TimeDomain, timestamp: int) -> None:
-        """Deletes a timer that a window of an earlier release has set, which always had the type of its key."""
+        """Deletes a window timer that an earlier release has set. Such timers always included their key's type."""
         self._timers(domain).delete(self._item(timestamp, "", former=True))
 
     def _timers(self, domain: Any) -> Timers:
@@ -459,19 +466,19 @@ class Timekeeper:
         self._task, self._ask = task, ask
         self.watermark = BEGIN_OF_TIME  # the newest watermark whose timers have fired
         self.pause: Callable[[bool], None] = lambda _: None
-        """Called between two timers if there are events, since a cut may be made there. It is called with True before many
-        timers.
+        """Called between two timers if there are events, since a cut may be made there. It is also called, with True, before a
+        group of timers fires.
         """
         self.events: Any = ()  # of the attempt
         self.notice: Callable[[], None] = lambda: None  # called when a timer is due before the next record
-        self.near_limit = False  # a window holds too much state only for revisions
+        self.near_limit = False  # a window holds too much state that only revisions need
         self.has_room = True  # whether the node has room for more provisional values
         self._operators: list[Any] = []  # in the order of the chain
         self._overdue = self.fired = False
         self._in_turn = 0  # timers that have fired since the last pause
 
     def add(self, operator: Any) -> None:
-        """Adds an operator with timers, after the operators downstream of it have been added."""
+        """Adds an operator with timers. The operators downstream of it must be added first."""
         if operator not in self._operators:
             self._operators.insert(0, operator)
 
@@ -487,7 +494,7 @@ class Timekeeper:
 
     def advance(self, watermark: int, data_time: int | None = None, tables_loading: bool = False) -> None:
         """Advances the watermark. Each operator emits its pending revisions, adopts the new times, and fires its timers.
-        `data_time` is how far the records alone have advanced time, if that is less."""
+        `data_time` is the time that the records alone have reached, if that time is earlier than the watermark."""
         task = self._task
         for operator in self._operators:
             time = operator.time
@@ -511,7 +518,8 @@ class Timekeeper:
         self.watermark = max(self.watermark, watermark)
 
     def ended_through(self) -> int | None:
-        """Returns the time of the latest window or join timer that the final watermark has fired, or None if it has reached none.
+        """Returns the time of the latest window or join timer that the final watermark has fired, or None if no such timer has
+        fired.
         """
         times = [operator.time for operator, _ in self._of(DATA_TIME)]
         return max((time.fired_through for time in times if time.reached == END_OF_TIME), default=None)
@@ -605,7 +613,7 @@ class Timekeeper:
                 call(timestamp, timers.domain, name)
             except Failure:
                 raise
-            except USER_CODE as error:  # outside of all units: a stored value cannot be read
+            except USER_CODE as error:  # outside of any unit: a stored value cannot be read
                 raise fatal(error, timer_unit(operator, timestamp, timers.domain, name)) from error
             task.at = None
             if task.undo is not None:
@@ -614,7 +622,7 @@ class Timekeeper:
             table.current = NO_ENTRY
 
     def _between(self) -> None:
-        """Pauses between two timers if there are events, or if a page of them has fired and their output should leave."""
+        """Pauses between two timers if there are events, or if a page of timers has fired and their output should be sent."""
         if self._in_turn > PAGE:
             self._in_turn = 0
             self.pause(True)
@@ -622,7 +630,9 @@ class Timekeeper:
             self.pause(False)
 
     def _fire_group(self, operator: Any, timers: Timers, head: Item, known: dict[Item, tuple[int, str, Any]]) -> None:
-        """Fires a group together with the other timers of its time. The timers that have to fire one by one stay in the group."""
+        """Fires a group together with the other timers that have the same timestamp. The timers that have to fire one by one stay
+        in the group.
+        """
         (timestamp, keys, _), task = timers.groups[head], self._task
         if not timers.knows_all(timestamp):
             return
@@ -645,7 +655,9 @@ class Timekeeper:
     def _sweep(
         self, operator: Any, timers: Timers, first: bytes, timestamp: int, known: dict[Item, tuple[int, str, Any]]
     ) -> tuple[Any, Item] | None:
-        """Fires a timer together with the others of its time. Returns the last one that has fired, or None if none has."""
+        """Fires a timer together with the other timers that have the same timestamp. Returns the last timer that fired, or None
+        if none fired.
+        """
         items, done = [first, *timers.take_others(timestamp)], 0
         _, names, keys = zip(*[known.get(item) or self._read(operator, item) for item in items])
         if not any(names) and len(set(keys)) == len(items):
@@ -655,7 +667,7 @@ class Timekeeper:
         return ((timestamp, "", keys[done - 1]), items[done - 1]) if done else None
 
     def _sweep_keys(self, operator: Any, timers: Timers, timestamp: int, keys: Sequence[Any]) -> int:
-        """Lets the operator handle the timers of some keys, and sets their next timers. Returns how many it has handled."""
+        """Lets the operator handle the timers of some keys, and sets their next timers. Returns the number of timers handled."""
         (table,) = operator.tables
         if not all(entries := table.find(keys)):
             self._fetch(operator, set(keys))

@@ -18,8 +18,8 @@ SIGN = 1 << 63
 
 
 class TimerKey(NamedTuple):
-    """The decoded key of a timer. If the record key is not a str, its type follows the name, because the timer may fire before
-    any record has shown that type."""
+    """The decoded key of a timer. If the record key is not a str, the key's type is stored after the timer's name, because the
+    timer may fire before any record has shown that type."""
 
     timestamp: int
     key: bytes  # as in the other states
@@ -45,12 +45,14 @@ def read_timer(data: bytes) -> tuple[int, bytes, str, str]:
 
 
 def ahead_of(timestamp: int) -> bytes:
-    """Returns bytes that sort before all timers of a time, and after all earlier timers. They are shorter than any timer."""
+    """Returns a byte string that sorts before all timers with the given timestamp, and after all earlier timers. It is shorter
+    than any encoded timer.
+    """
     return _TIME.pack(MAGIC, timestamp + SIGN)
 
 
 def behind(timestamp: int) -> bytes:
-    """Returns bytes that sort after all timers up to a time."""
+    """Returns a byte string that sorts after all timers up to the given timestamp."""
     return _HEAD.pack(MAGIC, timestamp + SIGN, 0xFFFF)
 
 

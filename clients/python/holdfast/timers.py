@@ -11,11 +11,11 @@ from .errors import StateError
 from .watermarks import MILLISECOND, millis
 
 BEGIN_OF_TIME, END_OF_TIME = -(1 << 63), (1 << 63) - 1
-"""The watermark before the first record is read, and after the last one."""
+"""The watermark values before the first record is read and after the last one."""
 PENDING = BEGIN_OF_TIME + 1
 """The time of timers that wait for an event instead of a time: the end of a batch, or the end of reading a table."""
 DATA_TIME = "$data-time"
-"""The state, and the domain, of the timers with which windows and joins discard their content (docs/time.md)."""
+"""The state name and the domain of the timers that windows and joins use to discard their content (docs/time.md)."""
 
 
 class TimeDomain(enum.Enum):
@@ -85,12 +85,12 @@ class TimerService:
         return self._time.watermark()
 
     def register_event_time_timer(self, timestamp: int | datetime, name: str = "") -> None:
-        """Sets a timer that fires once the watermark has reached the time. If it already has, the timer fires right after the
-        current record or, in strict time, with the next watermark."""
+        """Sets a timer that fires once the watermark has reached the given time. If the watermark is already there, the timer
+        fires right after the current record or, in strict time, with the next watermark."""
         self._time.set_timer(TimeDomain.EVENT_TIME, millis(timestamp), name)
 
     def register_processing_time_timer(self, timestamp: int | datetime, name: str = "") -> None:
-        """Sets a timer that fires once the nodes' clock has reached the time."""
+        """Sets a timer that fires once the nodes' clock has reached the given time."""
         self._time.set_timer(TimeDomain.PROCESSING_TIME, millis(timestamp), name)
 
     def delete_event_time_timer(self, timestamp: int | datetime, name: str = "") -> None:

@@ -1,4 +1,4 @@
-"""Windows of time: which ones a record belongs to, and when they begin and end. All times are in ms since 1970."""
+"""Time windows: which windows a record belongs to, and when windows begin and end. All times are in ms since 1970."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ CYCLE_DAYS, CYCLE_MONTHS = 146_097, 4800  # 400 years, after which the calendar 
 
 
 def milliseconds(what: str, duration: Duration, least: int = 1) -> int:
-    """Converts a duration of the program to ms."""
+    """Converts a user-supplied duration to ms."""
     if isinstance(duration, timedelta):
         ms, rest = divmod(duration, timedelta(milliseconds=1))
         if rest:
@@ -47,7 +47,7 @@ class TimeWindow(_Span):
     """The time from `start` up to, but not including, `end`, in ms since 1970. Windows with the same start and end are equal.
 
     `is_revision` is true for a result that replaces any earlier result of this window, because records arrived after the clock
-    had closed the window. For a session, `replaces` lists the windows whose results it replaces."""
+    had closed the window. For a session, `replaces` lists the windows whose results this result replaces."""
 
     is_revision = False
     replaces = ()  # type: tuple[TimeWindow, ...]
@@ -112,7 +112,7 @@ class LocalClock:
         return shown - before if before >= after else self._change(shown - after, shown - before)
 
     def _change(self, before: int, after: int) -> int:
-        """Returns the moment between two others at which the UTC offset changes."""
+        """Returns the moment, between two given moments, at which the UTC offset changes."""
         new = _ahead(self._at(after))
         while after - before > 1:
             middle = (before + after) // 2
@@ -127,7 +127,7 @@ class LocalClock:
 
 
 class LocalCalendar(LocalClock):
-    """Slices of a number of months, counted from January, by the clock of a time zone."""
+    """Slices that each span a fixed number of months, counted from January, in the local time of a time zone."""
 
     def __init__(self, months: int, offset: int, zone: tzinfo) -> None:
         super().__init__(months * 31 * DAY, offset, zone)
@@ -140,7 +140,7 @@ class LocalCalendar(LocalClock):
         return self._begin(self._month(start) + self._months)
 
     def _month(self, time: int) -> int:
-        """Returns the first month of the slice that contains a moment, counted from 1970."""
+        """Returns the first month of the slice that contains the given moment. Months are counted from 1970."""
         cycles, days = divmod((self._shown(time) - self._offset) // DAY, CYCLE_DAYS)
         day = EPOCH + timedelta(days=days)
         month = cycles * CYCLE_MONTHS + (day.year - 1970) * 12 + day.month - 1
@@ -195,7 +195,7 @@ class TimeWindows:
         return self._newest[0]
 
     def slices_of(self, times: Sequence[int]) -> list[int]:
-        """Returns the slices of many moments."""
+        """Returns the slice that contains each of the given moments."""
         if self._clock is not None:
             return list(map(self.slice_of, times))
         step, offset = self._step, self.offset
@@ -206,7 +206,7 @@ class TimeWindows:
         return slice_ + self._step if self._clock is None else self._after(slice_)
 
     def end(self, start: int) -> int:
-        """Returns the end of the window that begins with a slice."""
+        """Returns the end of the window that begins with the given slice."""
         if self._clock is None:
             return start + self.size
         for _ in range(self.size // self.slide):
@@ -214,8 +214,8 @@ class TimeWindows:
         return start
 
     def starts(self, slice_: int) -> Sequence[int]:
-        """Returns the starts of the windows that contain a slice, in order. There may be none, because a slide above the size
-        leaves gaps."""
+        """Returns the starts of the windows that contain a slice, in order. There may be none, because a slide larger than the
+        size leaves gaps."""
         if self._clock is None:
             last = slice_ - (slice_ - self.offset) % self.slide
             return range(last - (last + self.size - slice_ - 1) // self.slide * self.slide, last + 1, self.slide)
@@ -225,7 +225,9 @@ class TimeWindows:
         return starts[::-1]
 
     def next_end(self, slice_: int, after: int) -> int | None:
-        """Returns the next end of a window that contains a slice, or None if no such window ends after the given time."""
+        """Returns the earliest window end after the given time, among the windows that contain the given slice. Returns None if
+        there is none.
+        """
         if self._clock is None:
             before = (slice_ if slice_ > after else after) - self.size  # the window begins after this
             start = before - (before - self.offset) % self.slide + self.slide
@@ -257,7 +259,7 @@ class TimeWindows:
 
 
 class SessionWindows:
-    """Windows that end when a key has had no value for a gap."""
+    """Windows that end when a key has received no value for the length of the gap."""
 
     def __init__(self, gap: int, event_time: bool = True) -> None:
         self.gap, self.span, self.event_time = gap, gap, event_time

@@ -15,7 +15,8 @@ log = logging.getLogger("holdfast")
 
 
 class Tally:
-    """The totals of one operator. The counts that undoing a failed unit must revert are slots of `Totals.counts`."""
+    """The totals of one operator. Counts that must be reverted when a failed unit is undone are kept in slots of `Totals.counts`.
+    """
 
     def __init__(self, uid: str, slot: Callable[[], int]) -> None:
         self.uid, self._slot = uid, slot
@@ -32,7 +33,7 @@ class Tally:
         return self._outputs[tag]
 
     def notice(self, kind: str, text: str, logged: bool = False) -> None:
-        """Keeps the first notice of a kind, and writes it to the log unless it is `logged` already."""
+        """Keeps the first notice of each kind, and logs it unless `logged` is set."""
         if kind not in self.notices:
             self.notices[kind] = text.encode(errors="replace")[:NOTICE_BYTES].decode(errors="ignore")
             if not logged:
@@ -81,7 +82,9 @@ class Totals:
         self._ahead = []
 
     def ahead(self, slot: int, records: Sequence[int]) -> None:
-        """Notes values of the first step of a batch, by their records. They count once the second step has passed those."""
+        """Registers the values that a batch's first step has produced, by record. The values are counted once the second step has
+        processed their records.
+        """
         self._ahead.append((slot, records))
 
     def passed(self, start: int, stop: int, failed: Container[int]) -> None:

@@ -23,7 +23,7 @@ class StateVisibility(enum.Enum):
 
 @dataclasses.dataclass(frozen=True)
 class StateTtlConfig:
-    """How long a value lives, by the clock of the nodes. Each element of a list and each entry of a map expires by itself."""
+    """How long a value lives, by the clock of the nodes. Each element of a list and each entry of a map expires individually."""
 
     ttl: timedelta
     update_type: UpdateType = UpdateType.ON_CREATE_AND_WRITE

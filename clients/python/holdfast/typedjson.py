@@ -62,8 +62,8 @@ class TypedJson:
         self._shapes: dict[tuple[type, ...], list[int]] = {}
 
     def _rename(self, renamed: Mapping[str, str]) -> list[bytes]:
-        """Looks up the classes that have the fields, and returns the old names as JSON has them. Only extended JSON has names of
-        classes."""
+        """Finds the classes that contain the renamed fields, and returns the old names as they appear in JSON. Class names appear
+        only in extended JSON."""
         for today, before in renamed.items():
             if self._exact.rename(today, before):
                 continue
@@ -182,7 +182,9 @@ class TypedJson:
         return raw
 
     def _shape_any(self, args: tuple[Any, ...], raw: Any) -> Any:
-        """Converts to the first member of a union that fits, or else to the first that the value can be converted to."""
+        """Converts a value to the first union member that fits it exactly, or else to the first member that it can be converted
+        to.
+        """
         if type(raw) in (int, float) and type(raw) in args:
             return raw  # it could become a Decimal, too
         problem: Exception = Unkept("the stored value fits none of the declared types")
@@ -260,7 +262,7 @@ class TypedJson:
                 log.warning("%s: %s is not a field of its class, so it is not kept; declare it as a field", self._state, place)
 
     def _make_alike(self, one: Callable[[], Any] | None, other: Callable[[], Any] | None) -> bool:
-        """Reports whether two factories of a defaultdict are the same, or produce the same value, like int and `lambda: 0`."""
+        """Reports whether two defaultdict factories are the same, or produce the same value, like int and `lambda: 0`."""
         return one is other or one is not None and other is not None and self._alike(one(), other())
 
     def _lost(self, made: Any, value: Any) -> str:
@@ -279,7 +281,7 @@ class TypedJson:
 
 
 def _factory(part: Any) -> Callable[[], Any] | None:
-    """Returns the factory for a defaultdict whose values have a type."""
+    """Returns the default_factory for a defaultdict whose values are of type `part`."""
     kind, args = parts(part)
     if kind is defaultdict:
         return partial(defaultdict, _factory((*args, Any, Any)[1]))

@@ -44,7 +44,7 @@ def parts(type_: Any) -> tuple[Any, tuple[Any, ...]]:
 
 
 def belongs(value: Any, kind: Any) -> bool:
-    """Whether a value is of a type, which may be an abstract one such as numbers.Real."""
+    """Reports whether a value is an instance of the given type, which may be abstract, such as numbers.Real."""
     try:
         return kind in (Any, object) or isinstance(value, kind)
     except TypeError:
@@ -63,7 +63,7 @@ def simple_types(hint: Any) -> set[type]:
 
 
 def fields_of(kind: type) -> dict[str, Callable[[], Any] | None] | None:
-    """Returns the fields of a class, each with the factory of its default or None. Returns None for a class without fields."""
+    """Returns the fields of a class, each with its default factory or None. Returns None for a class without fields."""
     made: list[tuple[str, Any, Any]]
     if dataclasses.is_dataclass(kind):
         missing: Any = dataclasses.MISSING
@@ -94,7 +94,7 @@ def is_bare(kind: type) -> bool:
 
 
 def _constructs(kind: type) -> bool:
-    """Reports whether a dataclass has an __init__ that the program has written."""
+    """Reports whether a dataclass has a user-written __init__."""
     code = getattr(kind.__init__, "__code__", None)  # type: ignore[misc]
     return code is not None and code.co_filename != "<string>" and dataclasses.is_dataclass(kind)
 
@@ -108,13 +108,13 @@ def _message(message: Message) -> str:
 
 
 class Known:
-    """A class of the program that has fields."""
+    """A user-defined class that has fields."""
 
     def __init__(self, kind: type, fields: dict[str, Callable[[], Any] | None]) -> None:
         self.kind, self.fields = kind, fields
-        self.former: dict[str, str] = {}  # field names by their former names or JSON names
+        self.former: dict[str, str] = {}  # maps former names and JSON names to field names
         self.hints: dict[str, Any] = {}
-        self.simple: dict[str, set[type]] = {}  # the types of fields that are a number or a text
+        self.simple: dict[str, set[type]] = {}  # the types of the fields that are numbers or strings
         self.validates = hasattr(kind, "model_validate_json")  # a model of pydantic
         self.tag: dict[str, Any] = {}  # the tag that JSON has in addition to the fields
         self.listed: tuple[str, ...] = tuple(fields) if issubclass(kind, tuple) else ()  # what a list in JSON has
@@ -173,7 +173,7 @@ class Known:
 
 
 def hints_of(kind: type) -> tuple[dict[str, Any], str]:
-    """Returns the types of a class's fields, and the reason if some are missing."""
+    """Returns the types of a class's fields. If some types cannot be resolved, also returns the reason."""
     try:
         return typing.get_type_hints(kind, include_extras=True), ""
     except Exception:  # annotations may be any text
@@ -228,7 +228,9 @@ def _is_abstract(kind: type) -> bool:
 
 
 def _is_json_for_pydantic(type_: Any) -> bool:
-    """Reports whether pydantic can store a field of a type as JSON. It can for URLs and paths, but not for secrets."""
+    """Reports whether pydantic can store a field of the given type as JSON. For example, it can store URLs and paths, but not
+    secrets.
+    """
     from pydantic import TypeAdapter  # the program has pydantic, or there would be no model
 
     try:
@@ -238,7 +240,7 @@ def _is_json_for_pydantic(type_: Any) -> bool:
 
 
 class Types:
-    """The classes of a declared type. Raises Unkept for one that a state cannot keep."""
+    """The classes that a declared type contains. Raises Unkept for a class that state cannot store."""
 
     def __init__(self, type_: Any) -> None:
         self.known: dict[Any, Known] = {}
@@ -305,7 +307,7 @@ class Types:
                     raise
 
     def _complete(self, model: Any) -> None:
-        """Lets a model of pydantic look up the classes that were defined after it."""
+        """Lets a pydantic model resolve references to classes that were defined after the model."""
         try:
             model.model_rebuild()
         except NameError as error:

@@ -20,7 +20,7 @@ def _with_state(spec: job.JobSpec) -> set[str]:
 
 
 def numbered(nodes: Iterable[Any], spec: job.JobSpec) -> list[str]:
-    """Returns the uids of operators with state that only their order distinguishes."""
+    """Returns the uids of stateful operators that are distinguished only by their order."""
     groups: dict[str, list[str]] = {}
     for node in nodes:
         if node.named_after and node.uid in _with_state(spec):
@@ -29,7 +29,9 @@ def numbered(nodes: Iterable[Any], spec: job.JobSpec) -> list[str]:
 
 
 def judge(uids: list[str], found: job.JobDescription | None) -> None:
-    """Rejects such uids in a new job. A job that already has their state keeps it, and needs the same uids forever."""
+    """Rejects order-dependent uids in a new job. A job that already has state under such uids keeps that state, and needs the
+    same uids forever.
+    """
     written = ", ".join(f'uid="{uid}"' for uid in uids)
     why = "several operators with state have no explicit uid, so only their order in the program identifies their state"
     has = _with_state(found.spec) if found is not None and found.summary.status not in GONE else set()

@@ -1,4 +1,6 @@
-"""Records a record's changes, so that they can be undone if it fails. Only programs that tolerate failed records use it."""
+"""Tracks the changes that a record makes, so that they can be undone if the record fails. Only programs that tolerate failed
+records use this module.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +43,7 @@ class Undo:
         self.steps.append((entry_back, (table, entry, entry.value, entry.change, entry.generation)))
 
     def entries_of(self, table: Any, entries: Sequence[Any]) -> None:
-        """Saves many entries as columns, which takes a third of the time."""
+        """Saves many entries as columns, which takes a third as long as saving them one by one."""
         self.steps.append((_entries_back, (table, entries, *(list(map(field, entries)) for field in FIELDS))))
 
     def changing(self, key: Any, *held: dict[Any, Any]) -> None:
@@ -65,7 +67,7 @@ class Undo:
         self.back_to((0, self.mark))
 
     def back_to(self, place: tuple[int, Any]) -> None:
-        """Undoes everything since a place."""
+        """Undoes everything since the given result of `place`."""
         steps, (lengths, counts) = place
         while len(self.steps) > steps:
             restore, args = self.steps.pop()

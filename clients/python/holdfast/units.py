@@ -1,7 +1,7 @@
 """Runs the units of a chain, which can fail separately, and retries them if the policy says so.
 
-A unit is a record, a timer of the program, one result of a window, or one pair of a join, each with everything that it causes in
-the chain. Units nest. `Task` runs records; the others are run here."""
+A unit is a record, a user timer, one result of a window, or one pair of a join, each with everything that it causes in the chain.
+Units nest. `Task` runs records; this module runs the other units."""
 
 from __future__ import annotations
 
@@ -37,7 +37,8 @@ class Units:
         self._logged = -LOG_EVERY
 
     def run(self, operator: Any, describe: Callable[..., Unit], call: Callable[..., None], *args: Any) -> None:
-        """Runs `call(*args)` as a unit of an operator's current key. `describe(*args)` is called if the unit fails for good."""
+        """Runs `call(*args)` as a unit for the operator's current key. `describe(*args)` is called if the unit fails permanently.
+        """
         task, backoff = self._task, None
         undo, tolerance = task.undo, task.tolerance
         while True:
@@ -73,7 +74,7 @@ class Units:
             raise error  # the failure names the current record
 
     def settle(self) -> None:
-        """Hands over the units that have failed, once nothing around them can be undone."""
+        """Hands over the units that have failed, once no enclosing unit can be undone any more."""
         if self._failed:
             failed, self._failed[:] = self._failed[:], []
             for unit, why in failed:
@@ -81,8 +82,8 @@ class Units:
                 self._task.tolerance.take_unit(unit, why)
 
     def wait_to_retry(self, error: BaseException, operator: str, backoff: Backoff | None) -> Backoff | None:
-        """Waits before a retry, if the policy retries a unit that has just failed and was undone. Returns the Backoff to pass
-        after its next failure, or None if it is not retried."""
+        """Handles a unit that has just failed and was undone. If the policy retries the unit, waits and returns the Backoff to
+        pass after the unit's next failure. Otherwise returns None."""
         tolerance = self._task.tolerance
         if tolerance is None or isinstance(error, Failure):
             return None
@@ -121,7 +122,7 @@ class Units:
 
 
 def fatal(error: BaseException, unit: Unit) -> Failure:
-    """Returns the failure of an attempt for an error that came up between two records."""
+    """Converts an error that occurred between two records into a failure of the attempt."""
     uid = blamed(error, unit.origin)
     reason = errors.ERROR_REASON_VALUE_TOO_LARGE if isinstance(error, TooLargeError) else errors.ERROR_REASON_USER_CODE
     failure = Failure(f"operator {uid}: {unit}: {text(error)}", reason, pb.FAILURE_CLASS_USER, operator=uid, stack=stack(error))

@@ -1,7 +1,7 @@
 """Keeps records from overtaking the event timers of their key (rule 15.12 of docs/protocol.md).
 
 Records can be far ahead of the watermark. A function that got such a record at once could move or delete a timer that was due
-before it."""
+before the record."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from .timers import END_OF_TIME, PENDING
 from .totals import moment
 
 WAITING = "waiting-for-timers"
-"""The map that has the event timers of a key and the records that wait for them. Its entries are, in big endian:
+"""The map that holds the event timers of a key and the records that wait for them. Its entries are, in big endian:
 
     timer:  0 | time with its sign bit flipped | name               -> nothing
     record: 1 | time with its sign bit flipped | number of arrival  -> flags | value"""
@@ -30,7 +30,7 @@ SECOND_ARGUMENT, IS_REVISION = 1, 2  # the flags of a record
 SIGN = 1 << 63
 MOST_KEY_BYTES = 32 << 20  # the size limit of one key's map, which has to fit into the working copy
 ENTRY_BYTES = 64  # the overhead of an entry in state
-FAR_AHEAD = 86_400_000  # ms; a timestamp that is further ahead of the clock is wrong, and its record could wait for ever
+FAR_AHEAD = 86_400_000  # ms; a timestamp that is further ahead of the clock is wrong, and its record could wait forever
 RELEASED_AT_ONCE = 256  # records; a cut can come between two timers
 NO_ROOM = (
     "the state is near a limit. Use a state backend with more room (state.backend.type: rocksdb), or align the sources, so that "
@@ -60,10 +60,10 @@ class Waiting:
         self._operator, self._task, self._time = operator, operator.task, operator.time
         self._entries = entries
         self._codec = Pickled(operator.uid)
-        self._handlers: dict[int, Each] = {}  # by the flag SECOND_ARGUMENT
+        self._handlers: dict[int, Each] = {}  # keyed by the SECOND_ARGUMENT flag
         self._used = 0  # about how many bytes this attempt has added to the state
         self._largest = 0  # the size of the largest entry that it has seen
-        self._released: int | None = None  # the time of the current record, if that has waited
+        self._released: int | None = None  # the current record's timestamp, if the record has waited
 
     @staticmethod
     def open(operator: Any) -> Waiting | None:
@@ -98,7 +98,7 @@ class Waiting:
                 self._wake()
 
     def watermark(self, reached: int) -> int:
-        """Returns the watermark that the function sees, which never passes a record of the key that has yet to be processed.
+        """Returns the watermark that the function sees. That watermark never passes an unprocessed record of the current key.
         Otherwise the function would consider that record late."""
         if self._released is not None:
             return min(reached, self._released - 1)
@@ -107,8 +107,8 @@ class Waiting:
         return min(reached, _time_of(first) - 1)
 
     def guard(self, argument: int, handle: Each) -> Each:
-        """Returns a handler that holds the values of one argument while a timer blocks them. The second of two streams is the
-        argument 2."""
+        """Returns a handler that holds back the values of one input while a timer blocks them. For the second of two streams, the
+        argument number is 2."""
         side = SECOND_ARGUMENT if argument == 2 else 0
         self._handlers[side] = handle
         operator, task = self._operator, self._task
@@ -184,7 +184,7 @@ class Waiting:
             self._time.set_release_timer(PENDING, RELEASE)
 
     def release(self) -> None:
-        """Passes the records that no timer blocks any more to the function. Each record is a separate unit."""
+        """Passes the function those records that are no longer blocked by a timer. Each record is a separate unit."""
         operator, task = self._operator, self._task
         held_key = operator.held_key()
         try:

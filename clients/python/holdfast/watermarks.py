@@ -17,7 +17,7 @@ from .errors import JobProgramError
 OUT_OF_ORDERNESS = timedelta(seconds=5)
 """The default for a source without a strategy, in a job with event time."""
 EVENT_TIMERS = "$event-time"
-"""The state in which an operator keeps its timers of event time."""
+"""The state in which an operator keeps its event-time timers."""
 MILLISECOND = timedelta(milliseconds=1)
 
 
@@ -47,7 +47,7 @@ class WatermarkStrategy:
 
     @staticmethod
     def for_bounded_out_of_orderness(max_out_of_orderness: timedelta) -> WatermarkStrategy:
-        """Returns a strategy in which a record may be this much older than an earlier one without being late."""
+        """Returns a strategy in which a record may be older than an earlier record by the given duration without being late."""
         return WatermarkStrategy(max_out_of_orderness)
 
     @staticmethod
@@ -56,7 +56,7 @@ class WatermarkStrategy:
         return WatermarkStrategy(timedelta(0))
 
     def with_timestamp_assigner(self, assigner: TimestampAssigner | Callable[..., int | datetime]) -> WatermarkStrategy:
-        """Takes event times from the values. Without it, the timestamps of the Kafka records are used."""
+        """Takes event times from the values. Without an assigner, the timestamps of the Kafka records are used."""
         if not callable(getattr(assigner, "extract_timestamp", assigner)):
             raise JobProgramError(f"a timestamp assigner must be a function or a TimestampAssigner, not {assigner!r}")
         return dataclasses.replace(self, timestamp_assigner=assigner)
@@ -154,7 +154,9 @@ def _ms(what: str, duration: timedelta, least: int = 1) -> int:
 
 
 def millis(at: Any) -> int:
-    """Converts a point in time to ms since 1970. Seconds, as `time.time` returns them, would be mistaken for a day in 1970."""
+    """Converts a point in time to ms since 1970. A number of seconds, such as `time.time` returns, would be mistaken for a date
+    in 1970.
+    """
     if isinstance(at, datetime):
         if at.tzinfo is None:
             raise TypeError(f"{at!r} has no time zone: say which one is meant, such as tzinfo=timezone.utc")
@@ -173,6 +175,8 @@ EPOCH = datetime.fromisoformat("1970-01-01T00:00:00+00:00")
 
 
 class _Times(msgspec.Struct, array_like=True):
-    """Valid times. msgspec checks their types and their range in one pass, and prepares that only once for a Struct."""
+    """A list of valid timestamps. msgspec checks their types and their range in one pass. A Struct is used because msgspec then
+    prepares the check only once.
+    """
 
     times: list[Annotated[int, msgspec.Meta(ge=-LATEST, le=LATEST)]]

@@ -47,10 +47,11 @@ def operator_of(plan: Plan) -> WindowOperator:
 
 
 class WindowedStream(Generic[S]):
-    """A stream in windows. Each result gets the last millisecond of its window as its timestamp.
+    """A stream whose values are grouped into windows. Each result gets the last millisecond of its window as its timestamp.
 
-    `window_function` is called with each result of an aggregate function: a function of the key, the window and the value, which
-    returns one value or yields any number, or a ProcessWindowFunction. Without it the results are emitted as they are."""
+    `window_function` is called with each result of an aggregate function. It is either a ProcessWindowFunction, or a function of
+    the key, the window and the value that returns one value or yields any number. Without `window_function`, the results are
+    emitted as they are."""
 
     def __init__(
         self, process: Callable[[WindowOperator, str], S], windows: Any, keyed: bool, type: Any = None,
@@ -65,7 +66,9 @@ class WindowedStream(Generic[S]):
         return changed
 
     def allowed_lateness(self, lateness: Duration) -> WindowedStream[S]:
-        """Keeps windows for this long after they have ended. Each late value that arrives meanwhile emits an updated result."""
+        """Keeps windows for the given duration after they have ended. Each late value that arrives meanwhile emits an updated
+        result.
+        """
         return self._with(lateness=milliseconds("the allowed lateness", lateness, 0))
 
     def side_output_late_data(self, output_tag: OutputTag) -> WindowedStream[S]:
@@ -73,7 +76,7 @@ class WindowedStream(Generic[S]):
         return self._with(late=output_tag)
 
     def early_results(self, every: Duration) -> WindowedStream[S]:
-        """Also emits the result so far of each window that has changed, at this interval of the clock."""
+        """Also emits the current result of each changed window, at the given interval of processing time."""
         return self._with(early=milliseconds("the time between early results", every))
 
     def aggregate(
@@ -84,15 +87,15 @@ class WindowedStream(Generic[S]):
         return self._process(operator_of(plan), uid)
 
     def reduce(self, reduce_function: Any, window_function: Any = None, type: Any = None, uid: str = "") -> S:
-        """Combines the values with a function of two values. `type` is their type, as for a state; it defaults to the type
-        given to `returns`."""
+        """Combines the values with a two-argument function. `type` is the type of the values, as for a state; it defaults to the
+        type given to `returns`."""
         return self.aggregate(Reduced(reduce_function), window_function, type or self._type, uid)
 
     def process(
         self, process_window_function: ProcessWindowFunction | ProcessAllWindowFunction, type: Any = None, uid: str = ""
     ) -> S:
-        """Gives a function all values of a window, ordered by time. Until then the cluster stores every value. `type` is their
-        type, as for a state; it defaults to the type given to `returns`."""
+        """Calls a function with all values of a window, ordered by time. Until then the cluster stores every value. `type` is the
+        type of the values, as for a state; it defaults to the type given to `returns`."""
         return self.aggregate(ToList(type or self._type), process_window_function, None, uid)
 
     def apply(self, window_function: Callable[..., Any], type: Any = None, uid: str = "") -> S:
@@ -156,7 +159,7 @@ def windowed(
     windows: Any, *, allowed_lateness: Duration = 0, late_output: OutputTag | None = None, early_results: Duration = 0,
     **aggregates: AggregateFunction,
 ) -> Callable[[Callable[..., Any]], WindowOperator]:
-    """Calls a plain function with each window of a key, and with aggregates of its values by their names:
+    """Calls a plain function with each window of a key, and passes the named aggregates of the window's values:
 
         @windowed(TumblingEventTimeWindows.of(timedelta(minutes=1)), count=Count(), longest=Max(len))
         def per_minute(word, window, count, longest):
@@ -164,7 +167,7 @@ def windowed(
 
         words.key_by(str).process(per_minute)
 
-    It returns one value, or yields any number. The other arguments are those of WindowedStream. Open windows find their
+    The function returns one value, or yields any number. The other arguments are those of WindowedStream. Open windows find their
     aggregates by name, so a new version of the program may reorder, add and remove them. An added aggregate covers only later
     values. So in an open window that gets no further value, an added Count is 0, and an added Sum, Min, Max or Average is None.
     """

@@ -64,7 +64,7 @@ def check_function(function: Any, keyed: bool) -> None:
 
 
 def in_zone(emit: Emit, windows: Any) -> Emit:
-    """Wraps a function so that the windows it gets know their time zone."""
+    """Wraps a function so that the windows passed to it carry their time zone."""
     zone = getattr(windows, "zone", None)
 
     def zoned(key: Any, window: TimeWindow, value: Any) -> Iterable[Any]:
@@ -76,7 +76,7 @@ def in_zone(emit: Emit, windows: Any) -> Emit:
 
 def emitter(function: Any, keyed: bool, listed: bool, time: Any) -> Emit:
     """Returns the callable that runs a window function. A plain function returns one value, or yields any number. With `listed`,
-    it gets the list of all values.
+    the function gets the list of all values.
     """
     if function is None:
         return lambda key, window, value: (value,)

@@ -19,12 +19,12 @@ from .windowstate import BLOCK, SLICE, Parts
 from .workingcopy import Entry
 
 NO_PARTS = Parts()  # is only read
-REMEMBERED = 256  # cached results about the bounds of windows
+REMEMBERED = 256  # how many window bounds are cached
 REVISED, REQUESTED, SO_FAR = Occasion(True), Occasion(True, optional=True), Occasion(True, optional=True, early=True)
 
 
 def grouped(column: Iterable[Any], items: Iterable[int]) -> dict[Any, list[int]]:
-    """Returns, for each value of a column, the items of the rows that have it."""
+    """Groups the items by their rows' values in the given column."""
     groups = defaultdict(list)
     for value, item in zip(column, items):
         groups[value].append(item)
@@ -37,7 +37,7 @@ def rows_by(column: Iterable[Any]) -> dict[Any, list[int]]:
 
 
 class SlicedWindows(WindowOperator):
-    """Tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
+    """Tumbling and sliding windows. A value is added to one slice, and a window's result combines its slices.
 
     A new slice sets a timer for the end of its first window. Each such timer sets the timer for the end of the next window."""
 
@@ -50,12 +50,12 @@ class SlicedWindows(WindowOperator):
         self._next_end, self._ending_at = lru_cache(REMEMBERED)(self._windows.next_end), lru_cache(REMEMBERED)(self._window_to)
 
     def _window_to(self, last: int) -> TimeWindow | None:
-        """Returns the window with this last ms, if there is one."""
+        """Returns the window whose last ms is the given time, if there is one."""
         start = self._windows.ending_at(last + 1)
         return None if start is None else TimeWindow(start, last + 1)
 
     def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
-        """Handles values that are ahead of the watermark with as few calls as possible, and leaves the others to `take`."""
+        """Handles values that are ahead of the watermark with as few calls as possible, and passes other values to `take`."""
         if self._windows.size < self._windows.slide:
             return take
         table, add, slice_of, clock = self._table, self._add, self._windows.slice_of, self._time
@@ -75,7 +75,7 @@ class SlicedWindows(WindowOperator):
             if table.undo is not None:
                 table.undo.steps.append((held.__setitem__, (start, part)))
             held[start] = part = add(value, part)
-            if entry.generation != table.generation:  # Table.put, without a call
+            if entry.generation != table.generation:  # Table.put, inlined to save a call
                 entry.generation = table.generation
                 table.dirty.append(entry)
             if type(part) not in SMALL:
@@ -220,7 +220,7 @@ class SlicedWindows(WindowOperator):
         self._give(window, parts, why)
 
     def _over(self, held: Parts, at: int) -> None:
-        if (window := self._ending_at(at)) is not None:  # the state does not record whether it has had an early result
+        if (window := self._ending_at(at)) is not None:  # the state does not record whether the window has had an early result
             self._put_window(held, window, REQUESTED if self._plan.early else FIRST)
         self._tidy(held, at)
 
@@ -281,7 +281,7 @@ class CountWindows:
 
 
 class Counted(WindowOperator):
-    """Windows by count. Blocks of values take the place of slices, and the numbers of the values take the place of times."""
+    """Count windows. Blocks of values take the place of slices, and the values' sequence numbers take the place of timestamps."""
 
     _windows: CountWindows
     _fields = BLOCK

@@ -29,9 +29,9 @@ from .workingcopy import Entry
 EARLY, REVISE = "early", "revise:"
 """The name of the timers for early results, and the prefix of the timers for pending revisions. EARLY is followed by a colon and
 the start of the window if only the window's provisional inputs have changed."""
-MOST_KEPT = 1024  # the number of parts kept only for revisions at which data time is asked to advance
-INPUTS_PER_SECOND = 20_000  # the number of provisional inputs of a key at which its early results are a second apart
-FARTHEST = 1 << 62  # ms from 1970 at which a part cannot be stored any more
+MOST_KEPT = 1024  # how many parts kept only for revisions trigger a request to advance data time
+INPUTS_PER_SECOND = 20_000  # how many provisional inputs of a key make its early results a second apart
+FARTHEST = 1 << 62  # the distance from 1970, in ms, beyond which a part cannot be stored
 SMALL = (int, float)  # accumulators that never grow
 NUMBER_BYTES = 24  # the maximum size of a number in JSON
 Span = tuple[int, int]
@@ -195,15 +195,15 @@ class WindowOperator(Builtin):
         return self._combine if plain else None
 
     def _combine(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
-        """Adds the values of a batch by key and part. It leaves the batch to `process_element`, and returns False, if any of
-        the values might be late or fail."""
+        """Adds the values of a batch by key and part. If any value might be late or might fail, returns False and leaves the
+        batch to `process_element`."""
         earliest, latest = min(times), max(times)
         if earliest <= max(self._time.reached, self._closed_through, -FARTHEST) or latest >= FARTHEST - self._windows.span:
             return False
         return self._add_all(entries, values, times, (earliest, latest))
 
     def _add_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> bool:
-        """Adds values that are all in time, or changes nothing and returns False."""
+        """Adds the values if they are all on time. Otherwise changes nothing and returns False."""
         try:
             changes = self._changes(entries, values, times, span)
         except USER_CODE:
@@ -222,7 +222,8 @@ class WindowOperator(Builtin):
         """Applies the changes. Nothing here can fail."""
 
     def _has_room(self, entries: Iterable[Entry], parts: int) -> bool:
-        """Reports whether each key can have this many more numeric parts, and still be far below the size limit."""
+        """Reports whether each key can take the given number of additional numeric parts and still stay far below the size limit.
+        """
         most = max(map(len, filter(None, map(attrgetter("value"), entries))), default=0) + parts
         return most * (self._format.head_bytes + NUMBER_BYTES * len(self._plan.aggregates)) <= self._table.most() // 2
 
@@ -240,7 +241,7 @@ class WindowOperator(Builtin):
         return self._time.reached if self._event else self._time.processing_time() - 1
 
     def _given_up(self, last: int, reached: int) -> bool:
-        """Reports whether a window with this last ms takes no more values."""
+        """Reports whether the window with the given last ms accepts no more values."""
         horizon = reached
         if self._revises and (data_time := self._time.data_time) <= reached and data_time < END_OF_TIME:
             horizon = data_time - self._grace
@@ -250,7 +251,7 @@ class WindowOperator(Builtin):
         self._late(value if self._plan.join is None else value[1], time, "its window is closed")
 
     def _added(self, value: Any, place: int, held: Any) -> Any:
-        """Returns an accumulator with one more value."""
+        """Adds a value to an accumulator and returns the updated accumulator."""
         if not -FARTHEST < place < FARTHEST - self._windows.span:
             raise ValueError(f"the record has the time {place}, which is outside the range of ms since 1970 that windows support")
         if self._lists:
@@ -259,7 +260,7 @@ class WindowOperator(Builtin):
         return self._add(value, held)
 
     def _keep(self, held: Parts, grown: Any) -> None:
-        """Stores the parts of the key, in which one accumulator has `grown`, unless they have become too large."""
+        """Stores the key's parts, unless they have become too large. `grown` is the accumulator that has grown."""
         self._table.put(self._table.current, held)
         if type(grown) not in SMALL or len(held) > MOST_KEPT:
             self._check_size(held, grown)
@@ -274,7 +275,7 @@ class WindowOperator(Builtin):
         return len(held) * (self._format.head_bytes + size)
 
     def _note_kept(self, held: Parts, closed: int, like: Any) -> None:
-        """Asks the node to move data time on when a key holds too many `closed` parts, which only revisions need."""
+        """Asks the node to advance data time when a key holds too many `closed` parts, which only revisions need."""
         if closed > MOST_KEPT or like is not None and self._estimate(held, like) * closed // len(held) > self._table.most() // 2:
             self._task.time.near_limit = True
 
@@ -294,7 +295,7 @@ class WindowOperator(Builtin):
         self._time.set_timer(TimeDomain.PROCESSING_TIME, now - now % every + every, name)
 
     def _revise_later(self, name: str) -> None:
-        """Asks for a revision at the end of the batch, however many values come until then."""
+        """Schedules a single revision for the end of the batch, however many values arrive before then."""
         self._time.set_timer(DATA_TIME, PENDING, REVISE + name)
 
     # Provisional inputs
@@ -325,7 +326,8 @@ class WindowOperator(Builtin):
             self._take(value, time)
 
     def _set_aside(self, value: Any) -> bytes | None:
-        """Returns the data of a provisional input: an accumulator if those can be merged, and otherwise the value itself."""
+        """Returns the data of a provisional input: an accumulator if accumulators can be merged, and otherwise the value itself.
+        """
         if self._accumulators.merges:
             return self._accumulators.codec.encode(self._add(value, None))
         stored = self._values.encode(value) if self._lists else None
@@ -346,7 +348,7 @@ class WindowOperator(Builtin):
         return accumulator if held is None else self._accumulators.merge(held, accumulator)
 
     def _included(self, kept: Input, held: Any) -> Any:
-        """Returns an accumulator with an input that has become final."""
+        """Adds an input that has become final to an accumulator, and returns the result."""
         if self._accumulators.merges:
             return self._merged_with(kept, held)
         return self._added(self._value_aside(kept), kept.time, held)
@@ -355,7 +357,7 @@ class WindowOperator(Builtin):
         """Removes the inputs that a timer withdraws, or folds in those that are final by now."""
         if withdrawn := self._inputs.take_withdrawn(name):
             return self._inputs_changed(withdrawn[0].time, True)
-        by_data = domain is DATA_TIME and timestamp != PENDING  # whatever data time has passed may be dropped now
+        by_data = domain is DATA_TIME and timestamp != PENDING  # content that data time has passed may be dropped now
         for kept in self._inputs.take_final(END_OF_TIME if by_data else timestamp):
             self._run(self._operator, self._describe_input, self._fold, kept)
 
@@ -372,11 +374,15 @@ class WindowOperator(Builtin):
         raise NotImplementedError
 
     def _has_inputs(self, time: int) -> bool:
-        """Reports whether a time has provisional inputs, for `_inputs_changed`. Windows that do not care report False."""
+        """Reports whether a time has provisional inputs, for `_inputs_changed`. Window kinds that do not need this information
+        report False.
+        """
         return False
 
     def _inputs_changed(self, time: int, had: bool) -> None:
-        """Updates the results for a timestamp whose provisional inputs have changed. `had` says whether it had any before."""
+        """Updates the results for a timestamp whose provisional inputs have changed. `had` says whether the timestamp had
+        provisional inputs before.
+        """
 
     def _fold(self, kept: Input) -> None:
         """Adds a provisional input to the accumulators permanently. This changes no result."""
@@ -405,7 +411,7 @@ class WindowOperator(Builtin):
         return emit
 
     def _give(self, window: TimeWindow, parts: list[Any], why: Occasion = FIRST) -> None:
-        """Emits the result of a window of time with its label, if the window has a value."""
+        """Emits the labeled result of a time window, if the window has a value."""
         if not parts and not self._inputs.has(window.start, window.end - 1):
             return
         compute = self._compute
@@ -542,10 +548,10 @@ class WindowOperator(Builtin):
             self._time.set_timer(TimeDomain.PROCESSING_TIME, at + 1, "")  # the clock has to pass this ms
 
     def _over(self, held: Parts, at: int) -> None:
-        """Emits the windows that end with this ms, and cleans up."""
+        """Emits the windows whose last ms is the given time, and cleans up."""
 
     def _passed(self, held: Parts) -> None:
-        """Handles a timer of data time."""
+        """Handles a data-time timer."""
         self._tidy(held, self._time.reached)
 
     def _tidy(self, held: Parts, reached: int) -> None:
@@ -555,7 +561,9 @@ class WindowOperator(Builtin):
         """Emits a pending revision."""
 
     def _early(self, held: Parts, reached: int, name: str) -> None:
-        """Emits the results so far of the windows that have changed and not fired, or of the one whose start is named."""
+        """Emits early results for the windows that have changed and not fired. If a window start is given, emits only that
+        window's result.
+        """
 
     # State of earlier releases
 

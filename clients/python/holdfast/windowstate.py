@@ -28,8 +28,8 @@ NUMBERS = {"int64": "q", "float64": "d"}  # accumulators that need no length, as
 
 
 class Parts(dict[int, Any]):
-    """The open windows of a key, by the starts of their parts. A slice is its accumulator, a session is (end, accumulator), and a
-    block of counted values is (end, first time, last time, accumulator)."""
+    """The open windows of a key, keyed by the start of each part. A slice is its accumulator, a session is (end, accumulator),
+    and a block of counted values is (end, first time, last time, accumulator)."""
 
     changed: frozenset[int] = frozenset()
     """The parts that have changed since the last early results, and the closed sessions whose revision is pending."""
@@ -44,7 +44,7 @@ class Parts(dict[int, Any]):
 
 
 class PartFormat:
-    """Writes the parts of a key one after the other, in little endian:
+    """Writes the parts of a key consecutively, in little-endian order:
 
         start * 2 + changed | end, not of slices | first and last time, of blocks | accumulator
 
@@ -161,7 +161,7 @@ class Values:
             self._give = Decoded(lambda held: (give(held) or (None,))[0]).give
 
     def exists(self) -> bool:
-        """Reports whether the job has the state: one that only earlier releases wrote may be missing."""
+        """Reports whether the job has this state. A state that only earlier releases wrote may be missing."""
         return self._map is not None
 
     def hold(self, value: Any) -> Any:
@@ -261,7 +261,9 @@ class Values:
         return [None] * count if key is None else self._decoded(repeat(ordered[key], count))
 
     def between(self, start: int, end: int, by_number: bool = False, aside: Sequence[tuple[int, Any]] = ()) -> list[Any]:
-        """Returns only the values in that range, ordered by time or by number. `aside` holds further values with their times."""
+        """Returns the values in a half-open range of time, without their times and numbers. They are ordered by time or by
+        number. `aside` holds further values with their times.
+        """
         if not (by_number or aside):
             ordered = self._map._ordered()
             return self._decoded(map(ordered.__getitem__, ordered.between(_place(start), _place(end))))
@@ -280,7 +282,7 @@ class Values:
         return None if found is None else _PLACE.unpack(found)[0] - SIGN
 
     def last_place(self, end: int) -> tuple[int, int] | None:
-        """Returns the time and number of the latest value before some time."""
+        """Returns the time and number of the latest value before the given time."""
         found = self._map._ordered().last(b"", _place(end))
         return None if found is None else _time_and_number(found)
 
@@ -328,12 +330,12 @@ SIDES = "left-values", "right-values"
 
 
 def wrapped_sides(types: tuple[Any, Any]) -> list[str]:
-    """Returns the names of those states of a join whose values are wrapped."""
+    """Returns the names of a join's states in which values are wrapped in a list."""
     return [name for name, type_ in zip(SIDES, types) if type_ is None]
 
 
 class BothSides:
-    """The values of two streams in the same windows. Each is a pair of its side (0 or 1) and the value."""
+    """The values of two streams in the same windows. Each element is a pair of a side (0 or 1) and the value."""
 
     def __init__(self, declare: Declare, types: tuple[Any, Any]) -> None:
         self._sides = [Values(declare, type_, name) for type_, name in zip(types, SIDES)]

@@ -63,7 +63,7 @@ NO_ENTRY: Any = NoEntry()
 
 
 class Values:
-    """How a plain value is held and flushed: as it is, or with a TTL after its time."""
+    """How a plain value is held and flushed: as it is or, if the state has a TTL, prefixed with its timestamp."""
 
     key_room = 0  # how much longer its keys may be than the stream's keys
 
@@ -208,7 +208,7 @@ class Table:
         self.dirty: list[Entry] = []
         self.generation, self.acknowledged = 1, 0
         self.seen, self.seen_bytes = 1, 0
-        self.sizes: dict[Any, int] = {}  # by key, upper bounds on lists and maps whose total size is limited
+        self.sizes: dict[Any, int] = {}  # upper bounds on the sizes of size-limited lists and maps, by key
         self.undo: Undo | None = None  # records changes inside values, if a record may be undone
 
     def put(self, entry: Entry, value: Any) -> None:
@@ -228,8 +228,8 @@ class Table:
                 dirty.append(entry)
 
     def change(self, entry: Entry, replaced: Any = None) -> Any:
-        """Returns the changes of a list or a map in this generation, for the caller to add to. It can also replace the value with
-        other parts.
+        """Returns the changes of a list or a map in this generation, for the caller to add to. This method can also replace the
+        value with other parts.
         """
         begun = entry.generation == self.generation
         if not begun:
@@ -249,7 +249,7 @@ class Table:
         return list(map(self.entries.get, keys))
 
     def hand(self, batch: dict[Any, Entry]) -> None:
-        """Makes the entries of a KeyedBatch current, by their keys without a key group."""
+        """Makes the entries of a KeyedBatch current, indexed by their keys without the key group."""
         self.batch, self.found = batch, (list(batch), list(batch.values()))
 
     def entries_of(self, keys: Iterable[Any]) -> list[Entry]:
@@ -307,12 +307,12 @@ class Table:
         return self.copy.pieced_bytes if isinstance(self.kind, Values) and not self.kind.timed else 0
 
     def bytes(self, entries: int) -> int:
-        """Returns the approximate memory use of a number of entries."""
+        """Returns the approximate memory use of the given number of entries."""
         return entries * (ENTRY_BYTES + self.seen_bytes // self.seen)
 
 
 Missing = list[tuple[Table, Iterable[Any]]]
-"""Tables, and the keys that they do not have."""
+"""Pairs of a table and the keys that are missing from it."""
 
 
 class Changes:
@@ -363,8 +363,8 @@ class Changes:
         return ops, values, data, lengths, key_lengths
 
     def take(self, room: int, first: bool) -> tuple[pb.FlushSection | None, int]:
-        """Returns the operations that fit into `room` bytes, and their size. If `first` says that the frame is still empty, it
-        returns at least one operation.
+        """Returns the operations that fit into `room` bytes, and their size. If `first` is set, the frame is still empty, and the
+        method returns at least one operation.
         """
         i, key_ends, ends = self._taken, self._key_ends, self._ends
 
@@ -449,7 +449,9 @@ class PartRequest(Request):
 
 
 class WorkingCopy:
-    """The keyed state of one attempt. With `divides` lists and maps may be large, and `read_part` reads a part of one."""
+    """The keyed state of one attempt. With `divides`, lists and maps may be large, and `read_part` reads a part of such a list or
+    map.
+    """
 
     def __init__(self, max_bytes: int, co_partitioned: bool, divides: bool = False) -> None:
         self.max_bytes, self.co_partitioned, self.divides = max_bytes, co_partitioned, divides
@@ -460,7 +462,7 @@ class WorkingCopy:
         self.read_part: Callable[[Table, Entry, bytes, bool], bytes | None] = lambda *_: None
         self.tables: list[Table] = []
         self.before_take: list[Callable[[], None]] = []  # each writes its held-back changes into its table
-        self.from_empty = False  # the state began empty, nothing was evicted, and no answer of the node has had a value
+        self.from_empty = False  # the state began empty, nothing was evicted, and the node has returned no value
         self._asked = 0  # keys
         self._evict_at = max_bytes
         self._clock = int(time.time() * 1000) - _monotonic_ms()
@@ -472,7 +474,7 @@ class WorkingCopy:
         return self._last_ms
 
     def host_ms(self) -> int:
-        """Returns the host's clock as it was last reported, which may be earlier than before."""
+        """Returns the host's clock as it was last reported. This time can go backwards."""
         return _monotonic_ms() + self._clock
 
     def arrival(self) -> int:
@@ -488,7 +490,7 @@ class WorkingCopy:
         return sum(table.bytes(len(table.dirty)) for table in self.tables)
 
     def write_held_back(self) -> None:
-        """Makes the tables list every change."""
+        """Writes all held-back changes into the tables, so that the tables list every change."""
         for write in self.before_take:
             write()
 
@@ -515,7 +517,7 @@ class WorkingCopy:
         return list(groups.items())
 
     def has_all_keys(self) -> bool:
-        """Reports whether the node is known to have no key that the working copy lacks."""
+        """Reports whether the working copy is known to contain every key that the node stores."""
         return self.from_empty and self._asked >= PROBED_KEYS
 
     def requests(self, missing: Missing, limits: cluster.Limits) -> Iterator[Request]:
@@ -546,7 +548,9 @@ class WorkingCopy:
             yield request
 
     def evict(self) -> None:
-        """Evicts older entries above the size limit, but none with an unacknowledged change (5.5)."""
+        """Evicts older entries while the working copy exceeds its size limit. Entries with an unacknowledged change are never
+        evicted (5.5).
+        """
         if self._bytes() <= self._evict_at:
             return
         self.from_empty = False

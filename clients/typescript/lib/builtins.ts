@@ -7,7 +7,7 @@ export interface BuiltInCall<T, R> {
   operator: DeepPartial<BuiltIn> & { name: string }
   /** Returns the fields that are sent with a value. */
   fields?(value: T): string[]
-  /** Makes a result of a value and the fields that the operator has emitted with it. */
+  /** Builds a result from a value and the fields that the operator emitted with that value. */
   result(value: T, fields: Buffer[]): R
 }
 
@@ -46,7 +46,7 @@ export function sortField(field: SortField): string {
   return refuse(field, "a field to sort by: a number, a bigint, a string, a boolean, a Date or null")
 }
 
-/** Makes a result of the fields that `top` emits with a value. */
+/** Builds a result from a value and the fields that `top` emitted with that value. */
 export function ranked<T>(value: T, fields: Buffer[]): Ranked<T> {
   const [rank = 0, start = 0, end = 0, revision] = fields.map((field) => Number(field.toString()))
   return revision ? { rank, start, end, value, revision: true } : { rank, start, end, value }

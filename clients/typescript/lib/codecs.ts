@@ -116,7 +116,8 @@ export function json<T>(): Codec<T> {
 }
 
 /**
- * Values that JSON cannot represent are written as `{"$NAME": content}`. A form recognizes, writes and reads one kind of them.
+ * Values that JSON cannot represent are written as `{"$NAME": content}`. A Form recognizes, writes and reads one kind of such
+ * value.
  */
 type Form = [is: (value: unknown) => boolean, write: (value: never) => unknown, read: (content: never) => unknown]
 const of = (type: { prototype: unknown }) => (value: unknown) => value != null && Object.getPrototypeOf(value) === type.prototype

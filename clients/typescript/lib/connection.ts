@@ -24,7 +24,10 @@ export type ToConnection =
   | { delivered: Uint8Array; delivery: number }
   | { sample: Times }
   | { stop: true }
-/** Where the program's thread waits for the reply to a read. `count` counts the replies, and is -1 once this thread has ended. */
+/**
+ * The channel on which the program's thread waits for the reply to a read. `count` counts the replies, and is -1 once this thread
+ * has ended.
+ */
 export type Replies = { port: MessagePort; count: Int32Array }
 
 const { plan, access, replies } = workerData as { plan: Plan; access: Access; replies: Replies }
@@ -38,7 +41,7 @@ const encode = (request: DeepPartial<RunRequest>) => RunRequest.encode(RunReques
 /** The gRPC statuses that every other node would return too, so failing over is pointless. */
 const FINAL: Record<string, string> = { 7: "PERMISSION_DENIED", 12: "UNIMPLEMENTED", 16: "UNAUTHENTICATED" }
 const STOPPED = End.fromPartial({ exitStatus: 1, reason: "STOPPED", message: "the program was stopped" })
-/** The first byte of a RunResponse with a call, which only the program's thread decodes. */
+/** The first byte of a RunResponse that holds a call. Only the program's thread decodes calls. */
 const CALL = 0x0a
 
 let [addresses, ready, stopping, streams] = [access.addresses, false, false, 0]

@@ -83,7 +83,7 @@ function shallow(value: object): object {
   if (Buffer.isBuffer(value)) return Buffer.from(value)
   if (value instanceof ArrayBuffer || (ArrayBuffer.isView(value) && "slice" in value)) return (value as Uint8Array).slice(0)
   if (NEVER_COPIED.some((type) => value instanceof type)) return value
-  // A function in a field may be bound to the original.
+  // A function in a field may be bound to the original object.
   if (!hidesContent(prototype) && !Object.values(value).some((field) => typeof field === "function")) {
     const fields = Object.getOwnPropertyDescriptors(value)
     for (const field of Object.values(fields)) if ("value" in field) field.writable = true

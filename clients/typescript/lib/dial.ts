@@ -27,7 +27,7 @@ function openSocket(address: string, access: Access): { socket: net.Socket; secu
   }
 }
 
-/** Connects to a node. `token` returns the token for a call, unless it could be read in transit. */
+/** Connects to a node. `token` returns the token for a call, unless the token could be read in transit. */
 export function dial(address: string, access: Access) {
   const { socket, secure, token } = openSocket(address, access)
   const options = { createConnection: () => socket, settings: { initialWindowSize: WINDOW_BYTES }, maxSessionMemory: 1024 }

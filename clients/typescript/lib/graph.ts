@@ -22,7 +22,7 @@ export class Vertex {
   work?: Work
   /** For a window, the function that computes its accumulators. */
   fold?: Vertex
-  /** The node's step whose output this step decodes. This step's first function is named after that step's uid. */
+  /** The node-side step whose output this step decodes. This step's first function is named after that step's uid. */
   decodes?: Vertex
   /** The names of the functions that have joined the step after its first one. */
   readonly joined: string[] = []
@@ -101,7 +101,7 @@ export const placed = (options: OperatorOptions, uid: string) => ({
   onRecordError: options.onRecordError,
 })
 
-/** Creates a function step that reads an output of one of the node's steps. The downstream functions run in it. */
+/** Creates a function step that reads an output of a node-side step. The downstream functions run in the new step. */
 export function behind<T>(from: Vertex, read: (at: Instance, tap: Tap<T>) => Pending, given?: Codec<T>, output = 0): Tap<T> {
   const step = { ...placed(from.step, ""), uid: `${from.step.uid}-${output ? "late" : "functions"}`, function: {} }
   const tap = new Tap<T>(new Vertex(step, [{ from, output }], false), given)
@@ -132,7 +132,7 @@ export function each<T>(items: Iterable<T> | AsyncIterable<T>, f: (item: T) => P
   return undefined
 }
 
-/** Returns all steps connected to the given ones, each after its inputs, and the work of each. */
+/** Returns all steps connected to `ends`, and the Work of each step. Each step comes after its inputs. */
 export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Step[]; works: (Work | undefined)[] } {
   const found = new Set(ends)
   for (const vertex of found) for (const neighbour of vertex.neighbours.concat(vertex.fold ?? [])) found.add(neighbour)

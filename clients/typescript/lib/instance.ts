@@ -91,7 +91,7 @@ export class Instance implements Context<unknown> {
   readonly states: Record<string, unknown> = {}
   readonly #tables: Table[] = []
   readonly probe: Probe
-  /** Its only element is the index of the function that is running. */
+  /** An array whose only element is the index of the running function. */
   readonly running: Int32Array
   readonly metrics: MetricGroup
   log: Logger = console

@@ -14,8 +14,8 @@ export interface KafkaSourceOptions extends KafkaOptions {
   topics: string | string[] | { pattern: string }
   groupId?: string
   /**
-   * Where a job without a checkpoint starts reading. The default is the group's offsets, or else `auto.offset.reset`, which
-   * is the end. The source of a table starts at the earliest offsets.
+   * Where a job without a checkpoint starts reading. The default is the group's offsets. Without those, `auto.offset.reset`
+   * applies, which defaults to the end. The source of a table starts at the earliest offsets.
    */
   start?: KafkaOffsets
   /** Where the source stops reading. Setting it makes the source bounded. */

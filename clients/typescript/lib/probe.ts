@@ -56,7 +56,7 @@ export class Probe {
     this.samples = []
   }
 
-  /** Samples a value that a function has emitted for a row of the call, if it is wanted. */
+  /** Samples a value that a function has emitted for a row of the call, if a peek wants the sample. */
   sample(index: number, value: unknown, cause: number): void {
     for (const name of new Set([this.names[index] ?? "", index === 0 ? this.uid : ""])) {
       const left = this.peeks?.get(name)
@@ -87,7 +87,7 @@ function shown(value: unknown): string {
   }
 }
 
-/** Returns a logger that writes to another one, and keeps the newest lines in `lines`. */
+/** Returns a logger that writes to `logger`, and keeps the newest lines in `lines`. */
 export function tee(logger: Logger, lines: Log[]): Logger {
   const at = (level: keyof Logger) => (text: string) => {
     const line = { level: level.toUpperCase(), text: shown(text).slice(0, LINE_LENGTH), timeMs: BigInt(Date.now()) }

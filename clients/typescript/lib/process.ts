@@ -20,7 +20,7 @@ export type Gives<T> = T | Nothing | Promise<T | Nothing> | Generator<T> | Async
 
 /** The options and hooks of a process function, apart from its states. All these functions may be async. */
 export interface ProcessOptions<K, D, R> extends OperatorOptions {
-  /** Enables timers. It is called for each due timer, with the state of the timer's key. */
+  /** Called for each due timer, with the state of the timer's key. Setting this option enables timers. */
   onTimer?: ProcessFunction<K, Timer, D, R>
   /** Lets a function without timers read the times of its context. */
   time?: boolean

@@ -28,7 +28,7 @@ export class Reply {
   #changes: Change[][] = []
   #timers: TimerChange[] = []
   #size = 0
-  /** The records that the call has postponed, because they must wait for a timer that it has set. */
+  /** The records that the call has postponed, because they must wait for a timer that the call has set. */
   readonly postponed: number[] = []
 
   constructor(private readonly id: bigint) {}

@@ -13,7 +13,7 @@ export function parseRow(text: string): unknown {
   return JSON.parse(MAY_LOSE_DIGITS.test(text) ? text.replace(STRING_OR_NUMBER, mark) : text)
 }
 
-/** Returns a string, or a number or boolean as it was written. Returns undefined for other values. */
+/** Returns a string unchanged, and a number or a boolean as the text it was written with. Returns undefined for other values. */
 export function literal(value: unknown): string | undefined {
   if (typeof value === "string") return value[0] === MARK ? value.slice(1) : value
   return ["number", "bigint", "boolean"].includes(typeof value) ? String(value) : undefined

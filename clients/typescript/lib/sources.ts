@@ -27,13 +27,13 @@ export interface EventTime<T> {
    * How long all partitions must be idle before time continues by the clock; 10000 by default, and forever in strict time.
    */
   quiet?: number | "never"
-  /** Sources of a group wait for each other. */
+  /** Makes the sources of a group wait for each other. */
   alignment?: { group: string; maxDrift: number }
 }
 
 /** The event-time options of a source whose format the nodes decode. */
 export interface RowTime<T> extends EventTime<T> {
-  /** The column with the time of each row, in place of `timestamp`: an instant, or ms since 1970. */
+  /** The column that holds each row's time, as an instant or in ms since 1970. Use it instead of `timestamp`. */
   column?: keyof T & string
 }
 
@@ -81,8 +81,8 @@ export function fromKafka<T>(
   options: KafkaSourceOptions & { format: SourceFormat<T>; eventTime?: RowTime<NoInfer<T>> },
 ): Stream<T>
 /**
- * Returns the records of Kafka topics, which the nodes read. Values are strings, unless `format` gives a codec, or a
- * function of the whole record that may return undefined to drop it.
+ * Returns the records of Kafka topics, which the nodes read. Values are strings by default. `format` may be a codec, or a
+ * function that takes the whole record and may return undefined to drop it.
  */
 export function fromKafka<T = string>(
   options: KafkaSourceOptions & { format?: Deserializer<T>; eventTime?: EventTime<NoInfer<T>> },
@@ -124,7 +124,7 @@ export function fromValues<T>(
 
 /**
  * Returns the rows of files. The nodes read each file once. Files have no order, so a source without `watch` holds event time
- * back until it ends, unless `eventTime` sets more than a `column` or a `timestamp`.
+ * back until the source ends, unless `eventTime` sets more than a `column` or a `timestamp`.
  */
 export function fromFiles<T>(options: FileSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> }): Stream<T> {
   return connectorRows({ ...fileSource(options), eventTime: options.eventTime }, options.format.codec)

@@ -56,14 +56,16 @@ export interface StateOptions<T> {
   migrate?: Record<number, Pick<Codec<T>, "type" | "decode">>
 }
 
-/** Declares a state, which is named after its property. The function receives an `S` under that name. */
+/**
+ * Declares a state, which is named after the property that holds the declaration. The function receives an `S` under that name.
+ */
 export interface Declaration<S> {
   readonly spec: State
   open(table: Table): S
   /** How a query decodes a value, an element or an entry. Programs do not use it. */
   readonly stored?: { read(data: Buffer): unknown; mapKeys?: Codec<unknown> }
 }
-/** The states of a function, by their names. */
+/** The state declarations of a function, keyed by name. */
 export type Declarations = Record<string, Declaration<unknown>>
 /** The states that a function gets for its declarations. */
 export type States<D> = { [Name in keyof D]: D[Name] extends Declaration<infer S> ? S : never }
@@ -103,7 +105,7 @@ export class Table {
     return this.leftOut.has(this.key())
   }
 
-  /** Reads the current key's list or map from the node, or an entry of it, as it was when the call began. */
+  /** Fetches the current key's list or map, or one entry, from the node. The result shows the state at the start of the call. */
   read(mapKey?: Buffer): { value: Buffer | null; whole: boolean } {
     const found = this.ask?.(this.key(), mapKey)
     if (!found || found.error) throw new Error(found?.error ?? `the state ${this.spec.name} cannot be read without a node`)

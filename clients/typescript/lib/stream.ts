@@ -45,7 +45,7 @@ export interface Table<K, R> {
   key(row: R): K
 }
 
-/** Passes the values of one of the node's steps to the downstream functions. */
+/** Passes the values of a node-side step to the downstream functions. */
 export function valuesOf<T>(from: Vertex, codec: Codec<T>, output = 0): Tap<T> {
   const read = (at: Instance, tap: Tap<T>) => {
     const value = at.cells.values.read(codec, at.row)
@@ -103,7 +103,10 @@ export class Flow<K, T> {
     return { process }
   }
 
-  /** Leaves an operator to another program, in any language, which attaches a function with these types and states. */
+  /**
+   * Declares an operator whose function another program supplies. That program may be in any language, and must use these types
+   * and states.
+   */
   elsewhere<R>(
     options: OperatorOptions & { uid: string; takes: Codec<T>; gives: Codec<R>; states?: Declarations; timers?: boolean },
   ): Stream<R> {
@@ -321,7 +324,7 @@ export class Stream<T> extends Flow<undefined, T> {
     return sink
   }
 
-  /** Adds a sink that the nodes write. `write` runs in the step before the sink, which must then have the sink's policy. */
+  /** Adds a sink that runs on the nodes. `write` runs in the step before the sink, which must then have the sink's policy. */
   #sink(options: OperatorOptions, kind: DeepPartial<Step>, write: (row: Row, value: T) => unknown, mayChange = false): Sink {
     const apart = options.onRecordError || this.taps.some((tap) => tap.vertex.step.onRecordError)
     const values = apart ? new Stream(this.#under(options.onRecordError), this.codec) : this
@@ -383,7 +386,7 @@ export interface WindowedStream<K, T> {
   /** Emits all values of a window, ordered by time or, in strict time, by arrival. */
   values(): Stream<WindowResult<K, T[]>>
   reduce(f: (a: T, b: T) => T): Stream<WindowResult<K, T>>
-  /** `codec` is for the accumulators; `structured()` by default. */
+  /** Aggregates each window with `f`. `codec` encodes the accumulators, and defaults to `structured()`. */
   aggregate<A, V>(f: Aggregate<T, A, V>, codec?: Codec<A>): Stream<WindowResult<K, V>>
   /**
    * Emits the first `n` values of each window, sorted by one or more fields, like `ROW_NUMBER() <= n` in SQL. Values that are equal in
@@ -478,9 +481,9 @@ export class KeyedStream<K, T> extends Flow<K, T> {
   }
 
   /**
-   * Drops each value whose key has an earlier value, less than `ttl` ms before it in event time. A dropped value also starts the
-   * `ttl` again. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the order
-   * of arrival.
+   * Drops a value if its key had an earlier value less than `ttl` ms before, in event time. A dropped value also restarts the
+   * `ttl`. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the order of
+   * arrival.
    */
   distinct(options: OperatorOptions & { ttl: number }): Stream<T> {
     const operator = { name: "distinct", properties: { "ttl-ms": `${duration(options.ttl)}` } }
@@ -497,7 +500,7 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     return this.#join(right, how, true)
   }
 
-  /** Adds an operator that the nodes know by its name. Each of its records is a list of a value and its fields. */
+  /** Adds an operator that the nodes know by its name. Each of its records is a list that holds a value and its fields. */
   #builtIn<R>(options: OperatorOptions, { operator, fields, result }: BuiltInCall<T, R>): Stream<R> {
     const edges = this.edges(0, (row, value) => {
       row.value = pack([this.codec.encode(value), ...(fields?.(value) ?? [])].map(toBuffer))

@@ -1,4 +1,4 @@
-// Finds the tumbling, sliding and calendar windows of a time as a node does, for the test helper.
+// Finds the tumbling, sliding and calendar windows that contain a given time, as a node does. The test helper uses it.
 import type { WindowAssigner } from "./generated/simple.js"
 import { DAY } from "./windows.js"
 
@@ -31,11 +31,11 @@ function shows(timeZone: string, clock: number): number {
   return after
 }
 
-/** Returns the slice that contains a time. Each window consists of whole slices. */
+/** Returns the slice that contains the given time. Each window consists of whole slices. */
 export function sliceAt({ sizeMs, slideMs, offsetMs, months, timeZone }: WindowAssigner, time: number): Bounds {
   const [step, offset] = [gcd(Number(sizeMs), Number(slideMs)), Number(offsetMs)]
   const shown = time + ahead(timeZone, time) - offset
-  // If the clock shifts by whole slices, the repeated hour has its slices twice.
+  // If the clock shifts by whole slices, the repeated hour has two sets of slices.
   const even = (other: number) => (ahead(timeZone, other) - ahead(timeZone, time)) % step === 0
   if (!months && step < DAY && even(time - step - DAY) && even(time + step + DAY)) {
     const start = time - shown + floor(shown, step)
@@ -48,7 +48,7 @@ export function sliceAt({ sizeMs, slideMs, offsetMs, months, timeZone }: WindowA
   return { start: begin(index), end: begin(index + 1) }
 }
 
-/** Returns the windows that contain a time, earliest first. */
+/** Returns the windows that contain the given time, earliest first. */
 export function windowsAt(by: WindowAssigner, time: number): Bounds[] {
   if (by.months) return [sliceAt(by, time)]
   const [size, slide, offset] = [Number(by.sizeMs), Number(by.slideMs || by.sizeMs), Number(by.offsetMs)]

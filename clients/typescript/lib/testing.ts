@@ -49,15 +49,15 @@ const shown = ({ key, value, time }: Item): Written => ({ key: key?.toString(), 
 export class TestRun {
   readonly #instances = new Map<number, Instance>()
   readonly #states = new Map<string, Entry[]>()
-  /** By step and key. */
+  /** The handlers, indexed by step and then by key. */
   readonly #keyed: Map<string, Keyed>[]
   readonly #timers = new Map<unknown, Due>()
-  /** By sink: everything it has received, and how much of that the test has seen. */
+  /** For each sink, the items that it has received and the number of them that the test has seen. */
   readonly #written = new Map<string, { items: Item[]; seen: number }>()
-  /** By step and key, in the order of their times. */
+  /** The waiting records of each step and key, sorted by time. */
   readonly #waiting = new Map<string, Waiting[]>()
   readonly #setAtEnd = new Map<string, number>()
-  /** By step. Time advances in one step after another. */
+  /** The watermark and the data time of each step. Time advances in one step at a time. */
   readonly #times: { watermark: number; dataTime: number }[]
   readonly #lags: Lags[]
   readonly #strict: boolean
@@ -195,8 +195,8 @@ export class TestRun {
   }
 
   /**
-   * Returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram appears as
-   * NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
+   * Returns the metrics of all functions since the last restart, keyed by their dot-separated groups and names. A histogram
+   * appears as NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
    */
   metrics(): Record<string, number> {
     const values = new Map<string, number>()

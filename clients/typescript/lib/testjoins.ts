@@ -107,7 +107,7 @@ function asOfJoin({ leftOuter }: Join, host: Host): Keyed {
   const rows: Item[] = []
   const joined = new Map<Item, { row?: Item; stamp: Stamp }>()
 
-  /** Joins a value, unless it has been joined with the same row. */
+  /** Joins a value, unless it has already been joined with the same row. */
   async function emit(item: Item): Promise<void> {
     const older = rows.filter((one) => one.time <= item.time && !isWithdrawn(one)).sort((a, b) => a.time - b.time)
     const [row, before] = [older.at(-1)?.value ? older.at(-1) : undefined, joined.get(item)]

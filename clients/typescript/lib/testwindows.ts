@@ -48,7 +48,10 @@ export interface Keyed {
 }
 
 type Emitted = Bounds & { stamp: Stamp }
-/** `stamp` is the stamp of the pane's result, once it has emitted one. `earlier` holds the results that it replaces. */
+/**
+ * `stamp` is the stamp of the pane's result, once the pane has emitted one. `earlier` holds the results that this result
+ * replaces.
+ */
 type Pane = Bounds & { sides: [Item[], Item[]]; stamp?: Stamp; earlier: Emitted[] }
 
 const emittedBy = ({ start, end, stamp, earlier }: Pane): Emitted[] => (stamp ? [{ start, end, stamp }] : earlier)

@@ -51,7 +51,7 @@ func Create(dir, name string) (*Authority, error) {
 	return Open(dir, name)
 }
 
-// Open reads a CA that Create has written. The error matches fs.ErrNotExist if dir has none.
+// Open reads a CA that Create has written. The error matches fs.ErrNotExist if dir contains no such CA.
 func Open(dir, name string) (*Authority, error) {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"))
 	if err != nil {
@@ -63,7 +63,8 @@ func Open(dir, name string) (*Authority, error) {
 	return &Authority{cert: pair.Leaf, key: pair.PrivateKey}, nil
 }
 
-// IssueNode writes FILE.crt and FILE.key for both ports of a node, which clients reach at hosts, and returns when they expire.
+// IssueNode writes FILE.crt and FILE.key, which a node uses on both of its ports. `hosts` lists the names under which clients reach
+// the node. IssueNode returns the certificate's expiry time.
 func (a *Authority) IssueNode(file, name string, hosts []string, validity time.Duration) (time.Time, error) {
 	c := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, DNSNames: []string{name + ".node.holdfast"},
@@ -79,7 +80,7 @@ func (a *Authority) IssueNode(file, name string, hosts []string, validity time.D
 	return a.issue(file, c, validity)
 }
 
-// IssueClient writes FILE.crt and FILE.key for a user, and returns when they expire.
+// IssueClient writes FILE.crt and FILE.key for a user, and returns the certificate's expiry time.
 func (a *Authority) IssueClient(file, user string, groups []string, validity time.Duration) (time.Time, error) {
 	return a.issue(file, &x509.Certificate{
 		Subject:  pkix.Name{CommonName: user, Organization: groups},

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// Replace writes a file atomically, because nodes may read it at any moment. An existing file keeps its owner and mode, so
-// that a node can still read it after root has changed it. A new file gets the given mode.
+// Replace writes a file atomically, because nodes may read it at any moment. An existing file keeps its owner and mode, so that a
+// node can still read the file after root has replaced it. A new file gets the given mode.
 func Replace(path string, content []byte, mode fs.FileMode) error {
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		path = real

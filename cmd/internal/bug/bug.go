@@ -15,8 +15,8 @@ import (
 // Address is the URL at which users report bugs.
 const Address = "https://github.com/holdfast-io/holdfast/issues"
 
-// Tell prints the one-line report of a recovered panic. Call it from the deferred function, while the stack is still the
-// panic's.
+// Tell prints the one-line report of a recovered panic. Call it from the deferred function, while the panicking stack is still
+// available.
 func Tell(w io.Writer, value any) {
 	line := fmt.Sprintf("holdfast: a bug of holdfast: %s; please report it at %s", strings.Join(strings.Fields(fmt.Sprint(value)), " "), Address)
 	if name := keepStack(value); name != "" {
@@ -37,11 +37,11 @@ func keepStack(value any) string {
 	return f.Name()
 }
 
-// Go starts a goroutine whose panic ends the process with a one-line report and the exit code of a failure, instead of a
-// stack trace.
+// Go runs f in a new goroutine. If f panics, the process prints a one-line report instead of a stack trace, and exits with a
+// failure code.
 func Go(f func()) { go Guarded(f)() }
 
-// Guarded wraps f with the panic handling of Go. Use it where a WaitGroup or an AfterFunc starts the goroutine.
+// Guarded wraps f with the same panic handling as [Go]. Use it where a WaitGroup or an AfterFunc starts the goroutine.
 func Guarded(f func()) func() {
 	return func() {
 		defer func() {

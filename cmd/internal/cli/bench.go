@@ -58,7 +58,7 @@ func completeBench(_ *cobra.Command, args []string, word string) ([]string, cobr
 	if err != nil {
 		return nil, core.NoFiles
 	}
-	// The last line is a colon and the directive.
+	// The last line consists of a colon followed by the completion directive.
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	last := len(lines) - 1
 	directive, err := strconv.Atoi(strings.TrimPrefix(lines[last], ":"))

@@ -74,8 +74,8 @@ func (a *app) checkConfig(file string) error {
 	return problemsFound(r)
 }
 
-// checkDirectories adds the problems that a node would report for its roots, and that a submission would report for its
-// directories.
+// checkDirectories adds to r the problems that a node would report for its storage roots, and the problems that a job submission
+// would report for the job's directories.
 func checkDirectories(r *config.Result) {
 	if _, err := storage.ParseRoots(r.Config.AllowedRoots()); err != nil && r.IsSet("storage.allowed-roots") {
 		for _, s := range r.Settings() {
@@ -102,7 +102,7 @@ func viewProblems(problems config.Problems) []problemView {
 	return out
 }
 
-// problemsFound returns the failure of a command that has listed the problems.
+// problemsFound returns the error with which a command exits after it has listed the problems.
 func problemsFound(r *config.Result) error {
 	switch n := len(r.Problems); n {
 	case 0:

@@ -26,7 +26,7 @@ stored in holdfast/contexts.yaml in your configuration directory.
 	return cmd
 }
 
-// contextView is a context as it is printed.
+// contextView is the printed form of a context.
 type contextView struct {
 	Name    string `json:"name"`
 	Current bool   `json:"current"`

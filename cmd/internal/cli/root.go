@@ -1,5 +1,5 @@
-// Package cli is the command tree of holdfast. Each group of commands has a package below this one. All of
-// them build on package core, and package view has the JSON and tables that several groups print.
+// Package cli is the command tree of holdfast. Each group of commands has a package below this one. All of them build on package
+// core, and package view provides the JSON and tables that several groups print.
 package cli
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
-// app builds the root, and the few commands that belong to no group.
+// app builds the root command and the few commands that belong to no group.
 type app struct{ *core.App }
 
 func (a *app) root() *cobra.Command {

@@ -89,7 +89,7 @@ With -o json, results are JSON on stdout: one value, or one on each line with --
 from run, demo, diff, state scan and dead-letters list. Fields are only ever added. Progress
 and errors are on stderr.`
 
-// addHelp adds the command help, and its topics.
+// addHelp adds the `help` command and its topics.
 func addHelp(root *cobra.Command) {
 	root.AddCommand(helpTopics(root)...)
 	root.InitDefaultHelpCmd()

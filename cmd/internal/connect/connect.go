@@ -26,10 +26,10 @@ import (
 const DefaultAddress = "127.0.0.1:7070"
 
 const (
-	// minTry and maxTry bound one try. Each address gets a share of the total retry time, so that a frozen node does not use up all
-	// of it.
+	// minTry and maxTry bound the timeout of a single attempt. Each address gets a share of the total retry time, so that a frozen
+	// node does not use up all of it.
 	minTry, maxTry = 500 * time.Millisecond, 5 * time.Second
-	// slowTry is for a call that waits for nodes which do not answer.
+	// slowTry is the attempt timeout for a call that has to wait for unresponsive nodes.
 	slowTry = 20 * time.Second
 	// roundPause is the pause between two rounds over all addresses.
 	roundPause = 100 * time.Millisecond
@@ -37,7 +37,7 @@ const (
 	viewLimit = time.Second
 )
 
-// Cluster calls the nodes at its addresses. Safe for concurrent use.
+// Cluster is a client that calls a cluster's nodes at a list of addresses. It is safe for concurrent use.
 type Cluster struct {
 	addresses []string
 	conns     []*grpc.ClientConn
@@ -45,13 +45,13 @@ type Cluster struct {
 	secured   []*grpctls.Credentials // of conns
 	doors     []*door                // of conns
 	patience  time.Duration
-	// Origin is where the addresses came from, for errors; it may be empty.
+	// Origin says where the addresses came from. It is used in error messages, and may be empty.
 	Origin string
 	// Remedy is the advice to give if no node answers, or "" for the usual advice.
 	Remedy string
 }
 
-// Split reads a comma separated list of addresses.
+// Split parses a comma-separated list of addresses.
 func Split(list string) ([]string, error) {
 	var out []string
 	for a := range strings.SplitSeq(list, ",") {
@@ -77,14 +77,14 @@ func Split(list string) ([]string, error) {
 	return out, nil
 }
 
-// socketPath returns the path in the address unix:PATH, as gRPC writes it.
+// socketPath extracts PATH from an address in gRPC's unix:PATH form.
 func socketPath(address string) (path string, ok bool) {
 	path, ok = strings.CutPrefix(address, "unix:")
 	return strings.TrimPrefix(path, "//"), ok
 }
 
-// Open returns a Cluster without connecting yet. A call is retried for the duration patience while no leader or no node answers,
-// but only for [RefusedGrace] if every address refuses connections. A nil client means no TLS.
+// Open returns a Cluster without connecting yet. While there is no leader or no node answers, a call is retried for up to
+// `patience`. If every address refuses connections, the call is retried only for [RefusedGrace]. A nil client means no TLS.
 func Open(addresses []string, patience time.Duration, client *grpctls.Client) (*Cluster, error) {
 	c := &Cluster{addresses: addresses, patience: patience, client: client}
 	for _, a := range addresses {
@@ -100,7 +100,7 @@ func Open(addresses []string, patience time.Duration, client *grpctls.Client) (*
 	return c, nil
 }
 
-// Dial makes a connection to one node, lazily. A nil client has no TLS.
+// Dial returns a lazily established connection to one node. A nil client means no TLS.
 func Dial(address string, client *grpctls.Client) (*grpc.ClientConn, error) {
 	return dial(address, client.For(address), client.Bearer(), &door{})
 }
@@ -110,7 +110,7 @@ func dial(address string, creds credentials.TransportCredentials, bearer *grpctl
 	backoff.Backoff.BaseDelay = 50 * time.Millisecond
 	backoff.Backoff.Multiplier = 1.5
 	backoff.Backoff.MaxDelay = 500 * time.Millisecond
-	// passthrough: a name is resolved by the dialer, without a proxy from the environment.
+	// With the passthrough scheme, the dialer resolves the name, and no proxy from the environment is used.
 	return grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(creds), bearer.For(address),
 		grpc.WithConnectParams(backoff), grpc.WithContextDialer(d.dial))
@@ -132,11 +132,11 @@ func (c *Cluster) Client() *grpctls.Client { return c.client }
 // Patience returns how long a call is retried.
 func (c *Cluster) Patience() time.Duration { return c.patience }
 
-// Call is one call on one node.
+// Call is a function that makes one RPC to one node.
 type Call func(context.Context, grpc.ClientConnInterface) error
 
-// Do runs call on one node after another, until a node gives an answer other than "not me" or "not now". call must be safe to repeat: reads
-// are, and changes carry a request id. The error is an *exit.Error.
+// Do runs `call` on one node after another, until a node gives an answer other than "not me" or "not now". `call` must be safe to
+// repeat. Reads always are, and changes carry a request id for this purpose. The error is an *exit.Error.
 func (c *Cluster) Do(ctx context.Context, call Call) error {
 	share := c.patience / time.Duration(len(c.conns))
 	return c.do(ctx, min(max(share, minTry), maxTry), call)
@@ -147,7 +147,7 @@ func (c *Cluster) DoSlowly(ctx context.Context, call Call) error {
 	return c.do(ctx, slowTry, call)
 }
 
-// DoWithin is like Do, but gives each node the whole of limit to answer.
+// DoWithin is like Do, but gives each node the full duration `limit` to answer.
 func (c *Cluster) DoWithin(ctx context.Context, limit time.Duration, call Call) error {
 	return c.do(ctx, limit, call)
 }
@@ -178,8 +178,8 @@ func (c *Cluster) do(ctx context.Context, limit time.Duration, call Call) error 
 	}
 }
 
-// Stream runs call, which reads a stream and reports whether it received anything, on one node after another. Stream returns nil
-// when call does, and the last error if no node sends anything within the retry time (Patience).
+// Stream runs `call` on one node after another. `call` reads a stream and reports whether it received anything. Stream returns nil
+// when `call` returns nil. If no node sends anything within the retry time (Patience), Stream returns the last error.
 func (c *Cluster) Stream(ctx context.Context, call func(context.Context, grpc.ClientConnInterface) (read bool, err error)) error {
 	give := time.Now().Add(c.patience)
 	var nobody refusals
@@ -208,7 +208,7 @@ func try(ctx context.Context, conn grpc.ClientConnInterface, limit time.Duration
 	return call(ctx, conn)
 }
 
-// again reports whether a retry on another node, or later on the same one, may succeed.
+// `again` reports whether a retry on another node, or later on the same one, may succeed.
 func again(ctx context.Context, err error) bool {
 	if ctx.Err() != nil {
 		return false
@@ -217,7 +217,7 @@ func again(ctx context.Context, err error) bool {
 	return code == codes.Unavailable || code == codes.DeadlineExceeded
 }
 
-// refused returns an error if every node was reached but failed in TLS, which waiting does not fix.
+// `refused` returns an error if every node was reachable but failed with a TLS error, which waiting cannot fix.
 func (c *Cluster) refused(last error) error {
 	var why error
 	for _, s := range c.secured {

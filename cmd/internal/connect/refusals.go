@@ -10,7 +10,7 @@ import (
 )
 
 // RefusedGrace is how long a call is retried while every address refuses connections, even if the retry time is longer. A
-// restarting node is back by then, and waiting longer is useless if no node runs.
+// restarting node is back within this time, and waiting longer is pointless if no node is running.
 const RefusedGrace = 3 * time.Second
 
 // door holds an address, and records whether its machine refused the last connection. A refusal means that the machine is up but

@@ -20,7 +20,7 @@ import (
 
 // Context describes one cluster. It holds the names of credential files, never their content.
 type Context struct {
-	// Address has the client addresses of nodes, comma separated.
+	// Address is a comma-separated list of the nodes' client addresses.
 	Address       string `yaml:"address" json:"address"`
 	TLSCA         string `yaml:"tls-ca,omitempty" json:"tls_ca,omitempty"`
 	TLSCert       string `yaml:"tls-cert,omitempty" json:"tls_cert,omitempty"`
@@ -50,7 +50,7 @@ func Path() (string, error) {
 	return filepath.Join(dir, "holdfast", "contexts.yaml"), nil
 }
 
-// Load reads the contexts file. A missing file has no contexts.
+// Load reads the contexts file. A missing file is treated as empty.
 func Load(path string) (*File, error) {
 	f := &File{Contexts: map[string]Context{}, path: path}
 	b, err := os.ReadFile(path)
@@ -107,7 +107,7 @@ func (f *File) Get(name string) (Context, error) {
 	return c, nil
 }
 
-// Add adds a context, or replaces an existing one if asked to. The first context becomes the current one.
+// Add adds a context, or replaces an existing one if `replace` is set. The first context becomes the current one.
 func (f *File) Add(name string, c Context, replace bool) error {
 	if err := check(name, c); err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/localcluster"
 )
 
-// Local is the current local cluster, which commands and programs use unless they are given another.
+// Local is the current local cluster, which commands and programs use unless they are given another cluster.
 type Local localcluster.Cluster
 
-// LocalTLS names the files with which clients speak to a local cluster.
+// LocalTLS names the files that clients use to connect to a local cluster.
 type LocalTLS = localcluster.TLS
 
 // Context returns the local cluster as a context.
@@ -30,7 +30,7 @@ func (l *Local) Context() Context {
 func LoadLocal() (*Local, error) {
 	path, err := localcluster.Path()
 	if err != nil {
-		return nil, nil // without a home there is no local cluster
+		return nil, nil // without a home directory there is no local cluster
 	}
 	c, err := localcluster.Load(path)
 	switch {
@@ -44,7 +44,7 @@ func LoadLocal() (*Local, error) {
 	return (*Local)(c), nil
 }
 
-// Save makes this cluster the current one of this machine.
+// Save makes this cluster the current one on this machine.
 func (l *Local) Save() error {
 	l.Version = localcluster.Version
 	path, err := localcluster.Path()
@@ -61,7 +61,7 @@ func (l *Local) Save() error {
 	return nil
 }
 
-// RemoveLocal leaves this machine without a current cluster.
+// RemoveLocal clears this machine's current cluster.
 func RemoveLocal() error {
 	path, err := localcluster.Path()
 	if err != nil {

@@ -12,11 +12,11 @@ import (
 
 const bootstrapServers = "bootstrap.servers"
 
-// Options select letters, and say how they are replayed.
+// Options select dead letters and say how they are replayed.
 type Options struct {
-	// Topic and Operator select the letters in one topic, and those of one operator.
+	// Topic and Operator restrict the selection to the letters in one topic and from one operator, respectively.
 	Topic, Operator string
-	// To is a topic that gets the replayed records instead of their original topics.
+	// To is a topic to which records are replayed in place of their original topics.
 	To string
 	// AcceptRepeated also replays records that other operators may have processed already.
 	AcceptRepeated bool
@@ -34,16 +34,16 @@ type Job struct {
 	description *holdfastv1.JobDescription
 	graph       jobview.Graph
 	topics      []topic
-	// dataTimes holds the data time of each chain, by its first operator.
+	// dataTimes holds the data time of each chain, keyed by the chain's first operator.
 	dataTimes map[string]int64
-	// Elsewhere lists the directories and tables that get dead letters of the job.
+	// Elsewhere lists the directories and tables to which the job writes dead letters.
 	Elsewhere []string
 }
 
-// topic is a dead-letter topic, with its brokers as the job names them.
+// topic is a dead-letter topic, together with the brokers that the job specifies for it.
 type topic struct{ name, brokers string }
 
-// Of finds the dead-letter topics of a job. It fails if there are none. newest is the job's newest completed checkpoint, or nil.
+// Of finds the dead-letter topics of a job. It fails if there are none. `newest` is the job's newest completed checkpoint, or nil.
 func Of(d *holdfastv1.JobDescription, newest *holdfastv1.Checkpoint, o Options) (*Job, error) {
 	j := &Job{Options: o, description: d, graph: jobview.Of(d), dataTimes: dataTimes(d, newest)}
 	for _, op := range d.GetSpec().GetOperators() {
@@ -99,7 +99,8 @@ func reads(o *holdfastv1.Operator, topic string) bool {
 	return traits.OfSource(s).GetReadsTopics() && (slices.Contains(s.Topics, topic) || s.TopicPattern != "" && chain.Matches(s.TopicPattern, topic))
 }
 
-// decodes reports whether a source has a format, so that its letters have rows instead of the bytes in its topics.
+// `decodes` reports whether a source has a format. The letters of such a source contain decoded rows instead of the raw bytes from
+// its topics.
 func decodes(source *holdfastv1.Operator) bool {
 	return source.GetSource().GetProperties()[chain.FormatProperty] != ""
 }

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// dataTimes returns the highest data time of each chain, by its first operator. The times come from the reports of the subtasks, or
-// from a checkpoint.
+// dataTimes returns the highest data time of each chain, keyed by the chain's first operator. The times come from the reports of
+// the subtasks, or from a checkpoint.
 func dataTimes(d *holdfastv1.JobDescription, c *holdfastv1.Checkpoint) map[string]int64 {
 	times := map[string]int64{}
 	note := func(uid string, dataTime, watermark *int64) {
@@ -33,7 +33,8 @@ func dataTimes(d *holdfastv1.JobDescription, c *holdfastv1.Checkpoint) map[strin
 	return times
 }
 
-// late returns why a window or a join may drop a letter's record if it is copied to a topic, or "" (D8).
+// `late` returns the reason why a window or a join may drop the letter's record if the record is copied to the given topic (D8). It
+// returns "" if there is no such risk.
 func (j *Job) late(l Letter, topic string) string {
 	reached, ownTime := map[string]bool{}, false
 	for _, o := range j.description.GetSpec().GetOperators() {
@@ -60,14 +61,14 @@ func (j *Job) late(l Letter, topic string) string {
 	return ""
 }
 
-// dropsLate reports whether an operator loses records that are behind its data time.
+// dropsLate reports whether an operator drops records that are older than its data time.
 func dropsLate(d *holdfastv1.OperatorDefinition) bool {
 	w := d.GetWindows()
 	return d != nil && d.Kind != holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN && !d.LateOutput && !w.GetProcessingTime() && w.GetCount() == 0
 }
 
-// lastTime returns the data time at which an operator no longer takes a record in full. It is exact for windows of a fixed size in UTC, and
-// for other operators it may be too early.
+// lastTime returns the data time at which an operator stops fully processing a record with the given timestamp. The result is exact
+// for fixed-size windows in UTC. For other operators it may be too early.
 func lastTime(d *holdfastv1.OperatorDefinition, timestamp int64) int64 {
 	last := timestamp
 	if w := d.GetWindows(); w.GetSlideMs() > 0 && w.GetTimeZone() == "" {

@@ -28,7 +28,7 @@ type Status string
 const (
 	Ready        Status = "ready"
 	Replayed     Status = "replayed"
-	Obsolete     Status = "obsolete"     // the job has read its record again
+	Obsolete     Status = "obsolete"     // the job has read the letter's record again
 	Held         Status = "held"         // the letter needs a decision or a checkpoint first
 	Unreplayable Status = "unreplayable" // the letter holds no record from a Kafka source
 )
@@ -41,7 +41,7 @@ type Letter struct {
 	Reason string
 }
 
-// Header returns one of the headers that describe the failure, or "".
+// Header returns the value of the named failure header, or "" if the letter has no such header.
 func (l Letter) Header(name string) string {
 	for _, h := range l.Headers {
 		if h.Key == headerPrefix+name {
@@ -51,7 +51,7 @@ func (l Letter) Header(name string) string {
 	return ""
 }
 
-// Unit returns the kind of thing that failed. Letters of earlier releases do not name it.
+// Unit returns the kind of thing that failed. Letters written by earlier releases do not record the kind.
 func (l Letter) Unit() string { return cmp.Or(l.Header("unit"), "record") }
 
 // Place is the position of a record in Kafka.
@@ -73,10 +73,11 @@ func (l Letter) Origin() *Place {
 	return &Place{l.Header("topic"), int32(partition), int64(offset)}
 }
 
-// digest identifies a failed record, also in a topic that was deleted and created again.
+// digest identifies a failed record, even if its topic has been deleted and recreated.
 type digest [16]byte
 
-// receipt identifies the failure: a record that fails again in a later reading needs a new copy.
+// `receipt` returns a digest that identifies the failure, not just the record. A record that fails again in a later reading needs a
+// new copy.
 func (l Letter) receipt() digest { return l.digest(l.Header("reading")) }
 
 func (l Letter) digest(reading string) digest {
@@ -84,7 +85,8 @@ func (l Letter) digest(reading string) digest {
 	return digest(sum[:])
 }
 
-// copyOf returns a copy of the letter's failed record, addressed to its own partition, or by its key to another topic.
+// copyOf returns a copy of the letter's failed record. The copy is addressed to the record's original partition or, if it goes to
+// another topic, partitioned by key.
 func (l Letter) copyOf(failed *kgo.Record, to string, readings []*holdfastv1.Reading) *kgo.Record {
 	from := l.Origin()
 	r := &kgo.Record{Topic: cmp.Or(to, from.Topic), Partition: from.Partition, Key: bytes.Clone(failed.Key), Value: bytes.Clone(failed.Value), Timestamp: failed.Timestamp}

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// keptFetches bounds the partitions whose last fetch stays in memory.
+// keptFetches is the maximum number of partitions whose last fetch stays in memory.
 const keptFetches = 64
 
 var errGone = errors.New("the topic no longer has the record")
@@ -20,7 +20,8 @@ var errGone = errors.New("the topic no longer has the record")
 // originals reads failed records from the topics of a job's sources (D5).
 type originals struct {
 	properties map[string]string
-	// fetched has the last fetch of each partition, by a Place without an offset. Failed records tend to be neighbours.
+	// `fetched` holds the last fetch of each partition, keyed by a Place without an offset. This helps because failed records tend
+	// to be adjacent.
 	fetched map[Place][]*kgo.Record
 }
 
@@ -28,7 +29,7 @@ func newOriginals(properties map[string]string) *originals {
 	return &originals{properties, map[Place][]*kgo.Record{}}
 }
 
-// read returns the record at a place, or errGone.
+// `read` returns the record at p, or errGone if the record no longer exists.
 func (o *originals) read(ctx context.Context, p Place) (*kgo.Record, error) {
 	partition := Place{Topic: p.Topic, Partition: p.Partition}
 	if r, err := recordAt(o.fetched[partition], p.Offset); err == nil {
@@ -53,7 +54,7 @@ func recordAt(records []*kgo.Record, offset int64) (*kgo.Record, error) {
 	return records[i], nil
 }
 
-// fetch returns some records, starting at a place.
+// `fetch` returns a batch of records starting at p.
 func (o *originals) fetch(ctx context.Context, p Place) ([]*kgo.Record, error) {
 	opts, _, err := kafkaconf.Consumer(o.properties)
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// kafkaWait bounds each exchange with Kafka.
+	// kafkaWait is the timeout for each exchange with Kafka.
 	kafkaWait = 30 * time.Second
-	// maxDigests bounds the records that are remembered for one topic.
+	// maxDigests is the maximum number of records that are remembered for one topic.
 	maxDigests = 5_000_000
 )
 
@@ -27,7 +27,8 @@ var errNoTopic = errors.New("the brokers do not know the topic")
 
 func (t topic) receipts() string { return t.name + ".replayed" }
 
-// Each calls visit for each selected letter, in the order of each partition. It leaves out further letters of the same record.
+// Each calls `visit` for each selected letter, in offset order within each partition. It skips duplicate letters for the same
+// record.
 func (j *Job) Each(ctx context.Context, visit func(Letter) error) error {
 	return j.eachTopic(func(t topic) error {
 		replayed, err := j.readReceipts(ctx, t)
@@ -95,7 +96,7 @@ func (j *Job) readLetters(ctx context.Context, t topic, replayed map[digest]bool
 		return cmp.Or(remember(seen, d), visit(l))
 	})
 	if errors.Is(err, errNoTopic) {
-		return nil // the first letter will create it
+		return nil // the first letter will create the topic
 	}
 	return err
 }
@@ -108,7 +109,7 @@ func remember(set map[digest]bool, d digest) error {
 	return nil
 }
 
-// consume visits the committed records that a topic has now.
+// `consume` calls `visit` for each committed record that is currently in the topic.
 func consume(ctx context.Context, properties map[string]string, topic string, visit func(*kgo.Record) error) error {
 	opts, _, err := kafkaconf.Consumer(properties)
 	if err != nil {
@@ -127,7 +128,7 @@ func consume(ctx context.Context, properties map[string]string, topic string, vi
 	return err
 }
 
-// poll visits the next records, and removes from ends the partitions that are read to their end.
+// `poll` calls `visit` for the next batch of records. It removes fully read partitions from `ends`.
 func poll(ctx context.Context, client *kgo.Client, ends map[int32]int64, visit func(*kgo.Record) error) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaWait)
 	defer cancel()
@@ -150,7 +151,7 @@ func poll(ctx context.Context, client *kgo.Client, ends map[int32]int64, visit f
 	return nil
 }
 
-// endOffsets returns the last stable offset of each partition that has records before it.
+// endOffsets returns the last stable offset of each partition that contains records below that offset.
 func endOffsets(ctx context.Context, admin *kadm.Client, topic string) (map[int32]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaWait)
 	defer cancel()

@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// A transaction ends at this many letters or bytes.
+// A transaction is committed once it reaches this many letters or bytes.
 const batchLetters, batchBytes = 1000, 8 << 20
 
-// Replay replays the letters that are ready. It calls done for each selected letter, with the status that the letter had before the
-// replay. For a ready letter, that call comes after the copy is committed. Replay is safe to repeat, also after an error.
+// Replay replays the letters that are ready. It calls `done` for each selected letter, with the status that the letter had before
+// the replay. For a ready letter, that call comes after the copy is committed. Replay is safe to repeat, even after an error.
 func (j *Job) Replay(ctx context.Context, done func(Letter)) error {
 	return j.eachTopic(func(t topic) error {
 		client, err := j.producer(t)
@@ -63,7 +63,7 @@ type copier struct {
 	bytes     int
 }
 
-// begin creates the topic of receipts if it is missing, and fences other replays (D2).
+// `begin` creates the receipts topic if it is missing, and fences other replays (D2).
 func (r *copier) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaWait)
 	defer cancel()
@@ -123,7 +123,8 @@ func (r *copier) commit(ctx context.Context) error {
 	return nil
 }
 
-// transact ends its transaction even if ctx is canceled, because an open one stalls the job's source until it times out.
+// `transact` writes the records in one transaction. It ends the transaction even if ctx is canceled, because an open transaction
+// stalls the job's source until the transaction times out.
 func (r *copier) transact(ctx context.Context, records []*kgo.Record) error {
 	if len(records) == 0 || ctx.Err() != nil {
 		return ctx.Err()

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// unreplayable returns why a letter can never be replayed, or "".
+// `unreplayable` returns the reason why a letter can never be replayed, or "" if it can be.
 func unreplayable(l Letter) string {
 	switch {
 	case l.Unit() != "record":
@@ -23,7 +23,7 @@ func unreplayable(l Letter) string {
 	return ""
 }
 
-// held returns why a letter from a topic is not replayed now, or "".
+// `held` returns the reason why a letter from the given topic cannot be replayed now, or "" if there is none.
 func (j *Job) held(l Letter, from topic) string {
 	origin := l.Origin()
 	source := j.sourceOf(cmp.Or(j.To, origin.Topic))
@@ -52,12 +52,12 @@ func (j *Job) readAgain(l Letter) bool {
 	readings, p := j.description.GetReadings(), l.Origin()
 	last := replay.LastReading(readings, p.Topic, uint32(p.Partition), p.Offset)
 	if l.Header("reading") == "" && last == 0 {
-		return readings[0].GetGeneration() != 1 // clients of 0.2.0 do not name the reading, but this is the first reading
+		return readings[0].GetGeneration() != 1 // 0.2.0 clients do not record the reading, but this is the first reading
 	}
 	return slices.IndexFunc(readings, func(r *holdfastv1.Reading) bool { return r.GetId() == l.Header("reading") }) < last
 }
 
-// mayReadAgain reports whether a restart would take the job back to before a record.
+// mayReadAgain reports whether a restart would rewind the job to a position before the record at p.
 func (j *Job) mayReadAgain(p *Place) bool {
 	if j.description.GetSpec().GetCheckpoint().GetIntervalMs() == 0 {
 		return false
@@ -72,7 +72,8 @@ func (j *Job) mayReadAgain(p *Place) bool {
 	return false
 }
 
-// repeats returns why a copy in a topic may count twice although the failed chain has undone the record, or "" (D7).
+// `repeats` returns the reason why a copy in the given topic may be counted twice, even though the failed chain has undone the
+// record (D7). It returns "" if there is no such risk.
 func (j *Job) repeats(l Letter, topic string) string {
 	if uid := l.Header("fan-out"); uid != "" {
 		return fmt.Sprintf("operator %q may have made several values of the record, of which only one has failed", uid)
@@ -86,7 +87,7 @@ func (j *Job) repeats(l Letter, topic string) string {
 		}
 		for _, in := range o.Inputs {
 			if j.headOf(in.OperatorUid) == undone {
-				continue // what the failed chain emitted is undone
+				continue // the output of the failed chain has been undone
 			}
 			ways[o.Uid] = min(ways[o.Uid]+ways[in.OperatorUid], 2)
 			if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_BROADCAST && ways[in.OperatorUid] > 0 && o.Parallelism > 1 {
@@ -101,7 +102,7 @@ func (j *Job) repeats(l Letter, topic string) string {
 	return ""
 }
 
-// headOf returns the first of the operators that share a subtask with an operator at any parallelism.
+// headOf returns the first of the operators that always share a subtask with the given operator, whatever the parallelism.
 func (j *Job) headOf(uid string) string {
 	in := j.graph.Operator(uid).GetInputs()
 	if len(in) == 1 && in[0].Partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD && j.graph.ChainOf(uid).Has(in[0].OperatorUid) {

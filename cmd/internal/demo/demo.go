@@ -1,6 +1,5 @@
-// Package demo shows Holdfast at work: a cluster, a Kafka broker, a job that
-// counts, SIGKILL for everything in turn, and a check that every record was
-// counted exactly once.
+// Package demo shows Holdfast at work. It starts a cluster, a Kafka broker and a word-counting job, kills processes in turn with
+// SIGKILL, and checks that every record was counted exactly once.
 package demo
 
 import (
@@ -29,19 +28,19 @@ const (
 
 	// stepLimit is the timeout of each wait.
 	stepLimit = 30 * time.Second
-	// runLimit bounds the demo up to the verdict.
+	// runLimit is the longest that the demo may take to reach its verdict.
 	runLimit = 90 * time.Second
 	// poll is the interval at which the cluster is polled.
 	poll = 25 * time.Millisecond
-	// callPatience lets a call outlive an election.
+	// callPatience is the retry time of a call. It is long enough to outlast an election.
 	callPatience = 10 * time.Second
-	// operatorGrace is the time between SIGTERM and SIGKILL of an operator.
+	// operatorGrace is the time between SIGTERM and SIGKILL when a worker is stopped.
 	operatorGrace = 5 * time.Second
 )
 
 // Config holds the flags of `holdfast demo`.
 type Config struct {
-	// RecordsPerSecond is the rate of the traffic, above 0.
+	// RecordsPerSecond is the rate at which records are produced. It must be positive.
 	RecordsPerSecond float64
 	// Dir is the directory for all files. If it is empty, a temporary one is used.
 	Dir string
@@ -54,7 +53,7 @@ type Config struct {
 	User, Host string
 }
 
-// demo is one run.
+// demo holds the state of one run of the demo.
 type demo struct {
 	cfg Config
 	*Timeline
@@ -123,7 +122,7 @@ func (d *demo) untilVerdict(ctx context.Context) error {
 	return nil
 }
 
-// prepare finds the programs and the directory and starts the broker.
+// `prepare` locates the programs and the directory, and starts the broker.
 func (d *demo) prepare(context.Context) (err error) {
 	if d.holdfast, err = os.Executable(); err != nil {
 		return err
@@ -206,7 +205,7 @@ func (d *demo) startTraffic(ctx context.Context) (err error) {
 	return nil
 }
 
-// cleanUp ends what was started, last first.
+// cleanUp stops everything that was started, in reverse order.
 func (d *demo) cleanUp(keepFiles bool) error {
 	var errs []error
 	if d.traffic != nil {
@@ -214,7 +213,7 @@ func (d *demo) cleanUp(keepFiles bool) error {
 	}
 	if d.super != nil {
 		d.stopSuper()
-		<-d.superDone //nolint:errcheck // how it ended is known already
+		<-d.superDone //nolint:errcheck // the result is already known
 		d.stopWatch()
 	}
 	if d.api != nil {

@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// view returns what one node sees of the cluster.
+// `view` returns one node's view of the cluster.
 func view(ctx context.Context, address string) (*holdfastv1.ClusterServiceDescribeResponse, error) {
 	conn, err := connect.Dial(address, nil)
 	if err != nil {
@@ -27,7 +27,7 @@ func view(ctx context.Context, address string) (*holdfastv1.ClusterServiceDescri
 	return connect.View(ctx, conn)
 }
 
-// leader waits until a node reports that it is the leader. The parameter not names a node to ignore.
+// `leader` waits until a node reports that it is the leader. `not` names a node to ignore.
 func (d *demo) leader(ctx context.Context, not string) (nodes.Node, error) {
 	var found nodes.Node
 	err := d.until(ctx, "a leader", func(ctx context.Context) (bool, error) {
@@ -47,7 +47,7 @@ func (d *demo) leader(ctx context.Context, not string) (nodes.Node, error) {
 	return found, err
 }
 
-// nodeName returns the name of a node id, or the id if nobody knows it now.
+// nodeName returns the name of the node with the given id, or the id itself if no node currently knows the name.
 func (d *demo) nodeName(ctx context.Context, id string) string {
 	var answer *holdfastv1.ClusterServiceDescribeResponse
 	err := d.api.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
@@ -64,14 +64,14 @@ func (d *demo) nodeName(ctx context.Context, id string) string {
 	return id
 }
 
-// begin records the time and the traffic just before a kill. job is the job's description at that moment.
+// begin records the time and the traffic just before a kill. `job` is the job's description at that moment.
 func (d *demo) begin(what string, pid int, job *holdfastv1.JobDescription) (*Kill, *gap) {
 	sent, _ := d.traffic.counts()
 	k := &Kill{Killed: what, Pid: pid, at: time.Now(), checkpoint: job.GetSummary().GetLatestCompletedCheckpoint()}
 	return k, d.watch.begin(k.at, sent)
 }
 
-// working returns the job, its running subtask and the process that runs it.
+// `working` returns the job, its running subtask and the process that runs the subtask.
 func (d *demo) working(ctx context.Context) (*holdfastv1.JobDescription, supervise.Process, error) {
 	job, err := d.describe(ctx)
 	if err != nil {
@@ -84,8 +84,7 @@ func (d *demo) working(ctx context.Context) (*holdfastv1.JobDescription, supervi
 	return job, p, err
 }
 
-// flows waits until a record that was produced after the kill was counted and
-// printed.
+// `flows` waits until a record that was produced after the kill has been counted and printed.
 func (d *demo) flows(ctx context.Context, g *gap) error {
 	return d.until(ctx, "the flow to go on", func(context.Context) (bool, error) {
 		select {
@@ -97,8 +96,8 @@ func (d *demo) flows(ctx context.Context, g *gap) error {
 	})
 }
 
-// recovered waits for a checkpoint that began after everything was back, which proves that the recovered state is durable. It then
-// ends the gap.
+// `recovered` waits for a checkpoint that began after all processes were back, which proves that the recovered state is durable. It
+// then ends the gap measurement.
 func (d *demo) recovered(ctx context.Context, k *Kill, g *gap) error {
 	if err := d.settle(ctx); err != nil {
 		return err
@@ -113,8 +112,8 @@ func (d *demo) recovered(ctx context.Context, k *Kill, g *gap) error {
 	return nil
 }
 
-// nextCheckpoint returns the time from the kill to the completion of the next
-// checkpoint, by the leader's clock, which is this machine's.
+// nextCheckpoint returns the time from the kill to the completion of the next checkpoint. The completion time comes from the
+// leader's clock, and the leader runs on this machine.
 func (d *demo) nextCheckpoint(ctx context.Context, k *Kill) (int64, error) {
 	list, err := jobs.Call(ctx, d.api, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.ListCheckpointsResponse, error) {
 		return s.ListCheckpoints(ctx, &holdfastv1.ListCheckpointsRequest{Job: jobName})
@@ -164,8 +163,7 @@ func (d *demo) killLeader(ctx context.Context) error {
 	}
 	d.result.LeaderKills++
 	d.kill("the leader %s (pid %d)", old.Name, old.Pid)
-	// The election and the flow are waited for at the same time: either may
-	// come first.
+	// Wait for the election and for the record flow concurrently, because either may come first.
 	var leader nodes.Node
 	var wg sync.WaitGroup
 	var elected, flowed error
@@ -202,8 +200,7 @@ func (d *demo) startAgain(ctx context.Context, name string) error {
 	return nil
 }
 
-// killOperator kills the process that counts, in the middle between two
-// checkpoints, so that there is something to roll back.
+// killOperator kills the counting process halfway between two checkpoints, so that there is something to roll back.
 func (d *demo) killOperator(ctx context.Context) error {
 	if err := d.midway(ctx); err != nil {
 		return err
@@ -260,7 +257,7 @@ func (d *demo) tellTakeover(ctx context.Context, oldAttempt uint64) error {
 	return nil
 }
 
-// killHost kills the node that the operator's stream is on.
+// killHost kills the node that serves the worker's stream.
 func (d *demo) killHost(ctx context.Context) error {
 	before, _, err := d.working(ctx)
 	if err != nil {

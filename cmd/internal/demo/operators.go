@@ -16,13 +16,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// exampleVariable can name the example program, which then counts instead of Count.
+// exampleVariable is an environment variable that can name the example program. If it is set, that program does the counting
+// instead of Count.
 const exampleVariable = "HOLDFAST_EXAMPLE_CHECKPOINT"
 
-// OperatorCommand is the command of holdfast that runs Count.
+// OperatorCommand is the holdfast subcommand that runs Count.
 const OperatorCommand = "demo-operator"
 
-// operator returns the command line of the process that counts.
+// `operator` returns the command line of the counting process.
 func (d *demo) operator() (path string, args []string, err error) {
 	if os.Getenv(exampleVariable) == "" {
 		return d.holdfast, []string{OperatorCommand, "--bootstrap-servers", d.brokers()}, nil
@@ -35,7 +36,7 @@ func (d *demo) operator() (path string, args []string, err error) {
 	}, err
 }
 
-// startOperators starts one process that works and one that stands by.
+// startOperators starts one active process and one standby process.
 func (d *demo) startOperators(ctx context.Context) error {
 	path, args, err := d.operator()
 	if err != nil {
@@ -64,7 +65,7 @@ func (d *demo) startOperators(ctx context.Context) error {
 	return nil
 }
 
-// supervise runs the supervisor and the watcher of its output beside the demo.
+// `supervise` runs the supervisor and the output watcher in the background.
 func (d *demo) supervise() {
 	work, stop := context.WithCancel(context.Background())
 	d.stopSuper, d.superDone = stop, make(chan error, 1)
@@ -91,7 +92,7 @@ func (d *demo) describe(ctx context.Context) (*holdfastv1.JobDescription, error)
 	return jobs.Describe(ctx, d.api, jobName)
 }
 
-// running returns the job's one subtask if it runs.
+// `running` returns the job's only subtask if that subtask is running.
 func running(job *holdfastv1.JobDescription) *holdfastv1.SubtaskDescription {
 	for _, s := range job.GetSubtasks() {
 		if s.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && s.GetInstanceId() != "" {
@@ -101,8 +102,8 @@ func running(job *holdfastv1.JobDescription) *holdfastv1.SubtaskDescription {
 	return nil
 }
 
-// worker returns the process that counts: the one whose id the subtask's instance
-// carries, else the one that printed last.
+// `worker` returns the counting process. This is the process whose id is in the subtask's instance, or else the process that
+// printed last.
 func (d *demo) worker(s *holdfastv1.SubtaskDescription) (supervise.Process, error) {
 	all := d.super.Processes()
 	var files []string
@@ -121,7 +122,7 @@ func (d *demo) worker(s *holdfastv1.SubtaskDescription) (supervise.Process, erro
 	return supervise.Process{}, errors.New("no operator process has printed anything")
 }
 
-// until polls until ready returns true, the step times out, or the workers have failed.
+// `until` polls until `ready` returns true, the step times out, or the workers have failed.
 func (d *demo) until(ctx context.Context, what string, ready func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
@@ -143,7 +144,7 @@ func (d *demo) until(ctx context.Context, what string, ready func(context.Contex
 	})
 }
 
-// slowly runs wait, and prints what it is waiting for if that takes more than two seconds.
+// `slowly` calls `wait`. If the call takes more than two seconds, `slowly` prints what the demo is waiting for.
 func (d *demo) slowly(what string, wait func() error) error {
 	ticker := time.NewTicker(2 * time.Second)
 	defer ticker.Stop()

@@ -40,25 +40,25 @@ func (t *Timeline) print(event, text, styled string) {
 	fmt.Fprintf(t.Out, "%s  %s\n", t.Style.Dim(fmt.Sprintf("%6.2f s", since.Seconds())), styled)
 }
 
-// say prints a step.
+// `say` prints a step of the demo.
 func (t *Timeline) say(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("step", text, text)
 }
 
-// kill prints what was killed.
+// `kill` prints which process was killed.
 func (t *Timeline) kill(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("kill", "SIGKILL "+text, t.Style.Red("SIGKILL")+" "+t.Style.Bold(text))
 }
 
-// then prints what followed a kill.
+// `then` prints an event that followed a kill.
 func (t *Timeline) then(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("then", text, "        "+text)
 }
 
-// good prints a check that passed, and bad one that failed.
+// `good` prints a check that passed, and `bad` prints a check that failed.
 func (t *Timeline) good(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("good", text, t.Style.Green(text))
@@ -70,7 +70,7 @@ func (t *Timeline) bad(format string, args ...any) {
 	t.print("bad", text, t.Style.Red(render.Wrap(text, columns, len("  0.00 s  "))))
 }
 
-// text prints lines without a time, except in JSON output.
+// `text` prints lines without a timestamp. It prints nothing if the output is JSON.
 func (t *Timeline) text(format string, args ...any) {
 	if t.JSON {
 		return

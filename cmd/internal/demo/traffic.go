@@ -28,7 +28,7 @@ var vocabulary = []string{
 	"helm", "knot", "rope", "dock", "pier", "sand", "surf", "cove", "gale", "eddy", "swell", "shoal",
 }
 
-// startBroker runs a broker that speaks Kafka's protocol in this process.
+// startBroker runs an in-process broker that speaks the Kafka protocol.
 func startBroker() (*kfake.Cluster, error) {
 	return kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, topic))
 }
@@ -61,7 +61,7 @@ func newTraffic(brokers []string, rate float64) (*traffic, error) {
 	return &traffic{client: client, rate: rate, sent: map[string]int64{}}, nil
 }
 
-// start produces records until pause is called.
+// `start` produces records until `pause` is called.
 func (t *traffic) start(ctx context.Context) {
 	stop, done := make(chan struct{}), make(chan struct{})
 	t.stop, t.done = stop, done
@@ -105,8 +105,7 @@ func (t *traffic) produce(ctx context.Context, word string) {
 	})
 }
 
-// pause ends the flow, waits until every record is acknowledged, and fails if
-// one was not.
+// `pause` stops producing and waits until every record is acknowledged. It fails if any record was not.
 func (t *traffic) pause(ctx context.Context) error {
 	close(t.stop)
 	<-t.done
@@ -121,7 +120,7 @@ func (t *traffic) pause(ctx context.Context) error {
 	return nil
 }
 
-// counts returns how often each word was sent up to now.
+// `counts` returns the number of times that each word has been sent so far.
 func (t *traffic) counts() (map[string]int64, int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -37,11 +37,11 @@ type Result struct {
 
 // Kill records one SIGKILL and how long the recovery took.
 type Kill struct {
-	// Killed is leader, operator or host.
+	// Killed is "leader", "operator" or "host".
 	Killed string `json:"killed"`
 	Pid    int    `json:"pid"`
-	// GapMs is the longest time without a newly counted record, from the kill
-	// until a checkpoint completed with everything back.
+	// GapMs is the longest time without a newly counted record. It is measured from the kill until a checkpoint completes with all
+	// processes back.
 	GapMs int64 `json:"gap_ms"`
 	// LeaderMs is how long there was no leader.
 	LeaderMs int64 `json:"leader_ms,omitempty"`
@@ -49,12 +49,11 @@ type Kill struct {
 	CheckpointMs int64 `json:"checkpoint_ms"`
 
 	at time.Time
-	// checkpoint is the newest completed one before the kill.
+	// `checkpoint` is the newest checkpoint that completed before the kill.
 	checkpoint uint64
 }
 
-// drain stops the traffic and waits until all of it was counted, printed and
-// checkpointed.
+// drain stops the traffic and waits until all of it has been counted, printed and checkpointed.
 func (d *demo) drain(ctx context.Context) error {
 	flush, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
@@ -124,7 +123,7 @@ func (d *demo) runChecker(ctx context.Context) (*democheck.Report, error) {
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := d.slowly("the checker", cmd.Run)
 	report := &democheck.Report{}
-	// With wrong counts it prints a report too, and exits with 1.
+	// If the counts are wrong, the checker still prints a report, and exits with code 1.
 	if jsonErr := json.Unmarshal(stdout.Bytes(), report); jsonErr != nil {
 		return nil, fmt.Errorf("no report: %w: %s", errors.Join(err, jsonErr), strings.TrimSpace(stderr.String()))
 	}
@@ -134,7 +133,7 @@ func (d *demo) runChecker(ctx context.Context) (*democheck.Report, error) {
 	return report, nil
 }
 
-// typed returns the command that the user types to run this program.
+// `typed` returns the command that the user types to run this program.
 func (d *demo) typed() string {
 	self, err := os.Stat(d.holdfast)
 	if err != nil {
@@ -148,7 +147,7 @@ func (d *demo) typed() string {
 	return d.holdfast
 }
 
-// next says what to try after a demo that has ended well.
+// `next` suggests what to try after a successful demo.
 func (d *demo) next() {
 	d.text(`
 Next:
@@ -158,8 +157,7 @@ Next:
 `, d.typed())
 }
 
-// play leaves everything running until ctx ends, with traffic, and says what
-// to try.
+// `play` keeps the cluster and the traffic running until ctx ends, and suggests what to try.
 func (d *demo) play(ctx context.Context) {
 	d.traffic.start(ctx)
 	dir, address := d.cluster.Dir(), strings.Join(d.cluster.Addresses(), ",")

@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-// watchEvery is the precision of the measured gaps.
+// watchEvery is the polling interval for the output files, and thus the precision of the measured gaps.
 const watchEvery = 5 * time.Millisecond
 
-// line is what the example prints: time, word and count.
+// `line` matches a line that the example prints: time, word and count.
 var line = regexp.MustCompile(`^\S+: \((.*),(\d+)\)$`)
 
-// watcher follows the output of all workers. A line counts as progress if it shows a new highest count for its word, and not if it
-// is printed again after a rollback. Safe for concurrent use.
+// watcher follows the output of all workers. A line counts as progress if it shows a new highest count for its word. A line that is
+// printed again after a rollback does not. A watcher is safe for concurrent use.
 type watcher struct {
 	dir string
 
@@ -29,9 +29,9 @@ type watcher struct {
 	rest    map[string][]byte
 	highest map[string]int64
 	lines   int64
-	// repeated counts the lines whose count had been printed before.
+	// `repeated` counts the lines whose count had been printed before.
 	repeated int64
-	// grew is when each file got its newest line.
+	// `grew` records when each file last received a line.
 	grew map[string]time.Time
 	gaps map[*gap]bool
 	err  error
@@ -39,12 +39,12 @@ type watcher struct {
 
 // gap measures the interruption after a kill.
 type gap struct {
-	// sent holds how often each word had been sent at the kill.
+	// `sent` holds the number of times that each word had been sent at the time of the kill.
 	sent map[string]int64
-	// longest is the longest time without progress up to now.
+	// `longest` is the longest time without progress so far.
 	longest time.Duration
 	since   time.Time
-	// flows is closed once a record that was sent after the kill has been printed.
+	// `flows` is closed once a record that was sent after the kill has been printed.
 	flows   chan struct{}
 	flowing bool
 }
@@ -136,7 +136,7 @@ func (g *gap) progress(word string, n int64, now time.Time) {
 	}
 }
 
-// begin starts a measurement. at is the time of the kill, and sent holds the counts that had been sent by then.
+// `begin` starts a measurement. `at` is the time of the kill, and `sent` holds the counts that had been sent by then.
 func (w *watcher) begin(at time.Time, sent map[string]int64) *gap {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -145,7 +145,7 @@ func (w *watcher) begin(at time.Time, sent map[string]int64) *gap {
 	return g
 }
 
-// end stops a measurement, and returns the longest time without progress, including the current silence.
+// `end` stops a measurement, and returns the longest time without progress, including the current silence.
 func (w *watcher) end(g *gap) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -153,7 +153,7 @@ func (w *watcher) end(g *gap) time.Duration {
 	return max(g.longest, time.Since(g.since))
 }
 
-// reached reports whether every word has been printed with the count that the map want gives for it.
+// `reached` reports whether every word has been printed with its count in `want`.
 func (w *watcher) reached(want map[string]int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -165,7 +165,7 @@ func (w *watcher) reached(want map[string]int64) bool {
 	return true
 }
 
-// newest returns the file, among those given, that most recently got a line, or "" if all are empty.
+// `newest` returns whichever of the given files received a line most recently, or "" if all are empty.
 func (w *watcher) newest(files []string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -178,7 +178,7 @@ func (w *watcher) newest(files []string) string {
 	return newest
 }
 
-// count returns how many lines there were and how many of them were repeated.
+// `count` returns the number of lines, and the number of repeated lines among them.
 func (w *watcher) count() (lines, repeated int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -49,7 +49,7 @@ type wordReader struct {
 	client    *kgo.Client
 	positions []source.Position
 	ends      []atomic.Int64
-	// splitOf is the index of the split of a partition.
+	// splitOf maps a partition to the index of its split.
 	splitOf map[int32]int
 }
 
@@ -93,7 +93,7 @@ func (r *wordReader) HighWatermarks(dst []int64) []int64 {
 	return dst
 }
 
-// CommitForDisplay implements source.Reader: the topic has no group.
+// CommitForDisplay implements source.Reader. It does nothing, because the topic has no consumer group.
 func (r *wordReader) CommitForDisplay([]source.Position) {}
 
 // Close implements source.Reader.

@@ -9,13 +9,13 @@ import (
 
 // Input holds the counts of each word in the topic, in the state and in the printed output.
 type Input struct {
-	// Topic is how often each word occurs in the topic.
+	// Topic holds the number of times that each word occurs in the topic.
 	Topic map[string]int64
-	// State is the count that the job keeps.
+	// State holds the count that the job keeps for each word.
 	State map[string]int64
-	// Printed has for each word the numbers that were printed, and how often.
+	// Printed records, for each word, which counts were printed and how many times.
 	Printed map[string]map[int64]int64
-	// Malformed are printed lines that are not of the form "time: (word,n)".
+	// Malformed lists the printed lines that are not of the form "time: (word,n)".
 	Malformed []string
 }
 
@@ -26,7 +26,7 @@ type Report struct {
 	Records int64 `json:"records"`
 	Words   int   `json:"words"`
 	Printed int64 `json:"printed"`
-	// Lost are records that were not counted or not printed.
+	// Lost is the number of records that were not counted or not printed.
 	Lost int64 `json:"lost"`
 	// DoubleCounted is the amount by which the counts in the state are too high.
 	DoubleCounted int64 `json:"double_counted"`
@@ -37,7 +37,7 @@ type Report struct {
 	MissingInState int64 `json:"missing_in_state"`
 	// TooHigh counts the printed numbers that exceed their word's count in the topic.
 	TooHigh int64 `json:"too_high"`
-	// ExtraKeys are words of the state or the output that nobody produced.
+	// ExtraKeys counts the words that appear in the state or the output but were never produced.
 	ExtraKeys int64 `json:"extra_keys"`
 	Malformed int64 `json:"malformed"`
 	// Replicas and ReplicasEqual come from the cluster's own comparison.
@@ -100,7 +100,7 @@ func (r *Report) checkWord(word string, produced int64, state map[string]int64, 
 		r.problem("the state counts %d of %q; %d were produced", counted, word, produced)
 	}
 	notPrinted := r.checkPrinted(word, produced, printed)
-	// A record that is missing in both places is lost once.
+	// A record that is missing in both places counts as only one loss.
 	r.Lost += max(notCounted, notPrinted)
 }
 

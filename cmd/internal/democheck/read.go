@@ -21,14 +21,14 @@ import (
 
 // Config names the cluster, topic and files to check.
 type Config struct {
-	// BootstrapServers are Kafka brokers; Topic is read from its beginning.
+	// BootstrapServers lists the Kafka brokers. Topic is read from its beginning.
 	BootstrapServers []string
 	Topic            string
 	// Job, UID and State name the state with the counts.
 	Job, UID, State string
 	// OutputDir holds the processes' .out files.
 	OutputDir string
-	// Replicas is how many replicas must be reachable and equal.
+	// Replicas is the number of replicas that must be reachable and equal.
 	Replicas int
 }
 
@@ -49,7 +49,7 @@ func Run(ctx context.Context, cfg Config, cluster *connect.Cluster) (*Report, er
 	return r, r.checkReplicas(ctx, cfg, cluster)
 }
 
-// readTopic counts the words from the first offset to where the topic ends now.
+// readTopic counts the words from the first offset to the current end of the topic.
 func readTopic(ctx context.Context, cfg Config) (map[string]int64, error) {
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(cfg.BootstrapServers...),
@@ -84,7 +84,7 @@ func readTopic(ctx context.Context, cfg Config) (map[string]int64, error) {
 	return counts, nil
 }
 
-// endOffsets returns the ends of the partitions that hold anything.
+// endOffsets returns the end offsets of the non-empty partitions.
 func endOffsets(ctx context.Context, client *kgo.Client, topic string) (map[int32]int64, error) {
 	meta := kmsg.NewPtrMetadataRequest()
 	meta.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(topic)}}
@@ -152,7 +152,7 @@ func readState(ctx context.Context, cfg Config, cluster *connect.Cluster) (map[s
 	}
 }
 
-// count reads a value: 8 bytes, little endian.
+// `count` decodes a count, which is stored as 8 little-endian bytes.
 func count(raw []byte) (int64, error) {
 	if len(raw) != 8 {
 		return 0, fmt.Errorf("the count has %d bytes, but should have 8", len(raw))
@@ -176,7 +176,8 @@ func readOutput(in *Input, dir string) error {
 	return nil
 }
 
-// addOutput adds the output of one process. It ignores a final line without a newline, which the process's end has cut off.
+// addOutput adds the output of one process. It ignores a final line without a newline, because such a line was cut off when the
+// process ended.
 func addOutput(in *Input, text string) {
 	lines := strings.Split(text, "\n")
 	for _, line := range lines[:len(lines)-1] {
@@ -192,7 +193,7 @@ func addOutput(in *Input, text string) {
 	}
 }
 
-// parse reads "2017-03-17T08:21:51.249: (word,n)". The word may hold anything.
+// parse reads "2017-03-17T08:21:51.249: (word,n)". The word may contain any characters.
 func parse(line string) (word string, n int64, ok bool) {
 	at, rest, ok := strings.Cut(line, ": (")
 	if !ok || !strings.HasSuffix(rest, ")") {

@@ -10,8 +10,7 @@ import (
 // Code is an exit code of the program. The numbers are part of its interface.
 type Code int
 
-// The exit codes. Help text and reference print Meanings, so that there is
-// one list.
+// The exit codes. Both the help text and the reference print Meanings, so that only one list has to be maintained.
 const (
 	OK          Code = 0
 	Failure     Code = 1
@@ -22,7 +21,7 @@ const (
 	Interrupted Code = 130
 )
 
-// Meaning is one line of the reference of exit codes.
+// Meaning is one line of the exit code reference.
 type Meaning struct {
 	Code Code
 	Text string
@@ -61,7 +60,7 @@ func (e *Error) Error() string {
 // Unwrap gives the cause to errors.Is and errors.As.
 func (e *Error) Unwrap() error { return e.Cause }
 
-// Errorf makes an error with a code. %w in the format keeps the cause.
+// Errorf returns an error with the given exit code. A %w verb in the format wraps the cause.
 func Errorf(code Code, format string, args ...any) *Error {
 	err := fmt.Errorf(format, args...)
 	return &Error{Code: code, Message: err.Error(), Cause: errors.Unwrap(err)}

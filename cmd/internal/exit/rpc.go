@@ -13,7 +13,7 @@ import (
 // domain is the ErrorInfo domain of Holdfast's own reasons.
 const domain = "holdfast"
 
-// FromRPC turns the error of a call into one sentence and an exit code, chosen by the reason in its ErrorInfo. A status
+// FromRPC turns the error of a call into one sentence and an exit code, based on the reason in the error's ErrorInfo. A status
 // without ErrorInfo comes from gRPC itself, such as a refused connection or a timeout, and is mapped by its code.
 func FromRPC(err error) error {
 	if err == nil {
@@ -65,7 +65,7 @@ func unreachable(c codes.Code) bool {
 	return c == codes.Unavailable || c == codes.DeadlineExceeded
 }
 
-// byReason has the reasons whose exit code does not follow from the gRPC code.
+// byReason maps reasons to exit codes, for the reasons whose exit code does not follow from the gRPC code.
 var byReason = map[string]Code{
 	"NO_LEADER":             Unavailable,
 	"PROPOSAL_TIMEOUT":      Unavailable,
@@ -123,7 +123,7 @@ func codeOf(reason string, c codes.Code) Code {
 	}
 }
 
-// hints add advice that the server cannot give, because it does not know the command line.
+// hints add advice that the server cannot give, because the server does not know the command line.
 var hints = map[string]string{
 	"JOB_NOT_FOUND":        "`holdfast list` shows the jobs",
 	"NO_LEADER":            "`holdfast cluster status` shows the nodes; a majority must run",
@@ -163,7 +163,7 @@ func withHint(reason, message string) string {
 	return strings.TrimSuffix(message, ".") + "; " + hint
 }
 
-// sentence makes one line of a message that may hold several.
+// `sentence` joins the lines of a message into a single line.
 func sentence(s string) string {
 	s = strings.Join(strings.Fields(s), " ")
 	if s == "" {

@@ -27,7 +27,7 @@ func meant(word string, list []*holdfastv1.JobSummary) (id string, err error) {
 	var fit []string
 	for _, j := range list {
 		if j.GetName() == word {
-			return j.GetJobId(), nil // the job began after the command had asked for it
+			return j.GetJobId(), nil // the job started after the command had looked for it
 		}
 		if len(word) >= leastBeginning && strings.HasPrefix(j.GetJobId(), word) {
 			fit = append(fit, j.GetJobId())
@@ -65,7 +65,7 @@ func nearest(word string, list []*holdfastv1.JobSummary) string {
 	return best
 }
 
-// distance returns how many letters must be changed, added or left out to get from a to b.
+// `distance` returns the number of letters that must be changed, inserted or deleted to turn `a` into `b`.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
@@ -100,7 +100,7 @@ func Restarts(d *holdfastv1.JobDescription) uint64 {
 	return n
 }
 
-// Waits reports whether a job has work and no process for it.
+// Waits reports whether a job has work to do but no process to do it.
 func Waits(d *holdfastv1.JobDescription) bool {
 	switch d.GetSummary().GetStatus() {
 	case holdfastv1.JobStatus_JOB_STATUS_CREATED, holdfastv1.JobStatus_JOB_STATUS_RESTARTING:

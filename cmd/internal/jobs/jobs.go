@@ -30,7 +30,7 @@ func Call[T any](ctx context.Context, c *connect.Cluster, call func(context.Cont
 	return answer, err
 }
 
-// askAllWait is how long a node may take to collect the answers of all nodes, of which some may be down.
+// askAllWait is how long a node may take to collect the answers of all nodes, some of which may be down.
 const askAllWait = 10 * time.Second
 
 // AskAll is like Call, for a call in which the node asks all other nodes. It allows the given time in addition to the usual limit.
@@ -58,8 +58,7 @@ func Describe(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.
 	return answer.GetJob(), err
 }
 
-// Watch calls f with the job's description, at once and at each change, until the
-// job has ended.
+// Watch calls f with the job's description, immediately and after each change, until the job has ended.
 func Watch(ctx context.Context, c *connect.Cluster, job string, f func(*holdfastv1.JobDescription)) error {
 	return c.Stream(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (read bool, err error) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -117,7 +116,7 @@ func ReasonName(r holdfastv1.ErrorReason) string {
 	return strings.TrimPrefix(r.String(), "ERROR_REASON_")
 }
 
-// Pause waits, or returns the context's error when that ends first.
+// Pause waits for the duration d. If ctx ends first, Pause returns the context's error.
 func Pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -20,15 +20,16 @@ type Begun interface {
 // Begin starts an operation under a request id.
 type Begin func(ctx context.Context, s holdfastv1.JobServiceClient, requestID string) (Begun, error)
 
-// TakeCheckpoint triggers a checkpoint and waits until it is decided. An aborted checkpoint yields an *exit.Error with the reason.
+// TakeCheckpoint triggers a checkpoint and waits until it completes or is aborted. An aborted checkpoint yields an *exit.Error with
+// the reason.
 func TakeCheckpoint(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.Checkpoint, error) {
 	return Operate(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient, id string) (Begun, error) {
 		return s.TriggerCheckpoint(ctx, &holdfastv1.TriggerCheckpointRequest{Job: job, RequestId: id})
 	}, nil)
 }
 
-// Operate starts an operation and waits for its outcome. A failure is an *exit.Error with the reason. If look is not nil, it
-// receives the progress. A savepoint that fails because a process of the job went away is started again, and then uses the
+// Operate starts an operation and waits for its outcome. A failure is an *exit.Error with the reason. If `look` is not nil, it
+// receives progress updates. A savepoint that fails because a process of the job went away is started again, and then uses the
 // newest completed checkpoint.
 func Operate(ctx context.Context, c *connect.Cluster, begin Begin, look func(*holdfastv1.Checkpoint)) (*holdfastv1.Checkpoint, error) {
 	for tries := 1; ; tries++ {
@@ -43,7 +44,7 @@ func Operate(ctx context.Context, c *connect.Cluster, begin Begin, look func(*ho
 	}
 }
 
-// mostTries bounds how often a savepoint is begun.
+// mostTries is the maximum number of times that a savepoint is started.
 const mostTries = 3
 
 func processWent(c *holdfastv1.Checkpoint) bool {
@@ -75,7 +76,7 @@ func outcome(ctx context.Context, c *connect.Cluster, begun Begun, look func(*ho
 	}
 }
 
-// start starts an operation. While another checkpoint is pending, usually a periodic one, it waits for its turn.
+// `start` starts an operation. If another checkpoint is pending, usually a periodic one, `start` waits for that checkpoint to end.
 func start(ctx context.Context, c *connect.Cluster, begin Begin) (Begun, error) {
 	give := time.Now().Add(c.Patience())
 	for {
@@ -93,7 +94,7 @@ func start(ctx context.Context, c *connect.Cluster, begin Begin) (Begun, error) 
 	}
 }
 
-// failed returns the error of a failed operation. It distinguishes an aborted checkpoint from a completed one whose savepoint was
+// `failed` returns the error of a failed operation. It distinguishes an aborted checkpoint from a completed one whose savepoint was
 // not written.
 func failed(id uint64, op *holdfastv1.GetOperationResponse) error {
 	c := op.GetCheckpoint()

@@ -48,7 +48,7 @@ func run(args []string) error {
 	return nil
 }
 
-// files returns the contents of all generated files, by path.
+// `files` returns the contents of all generated files, keyed by path.
 func files(date time.Time) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	holdfast, holdfastd := cli.Tree(), daemon.Tree()

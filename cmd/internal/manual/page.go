@@ -16,9 +16,9 @@ type page struct {
 	body    strings.Builder
 }
 
-// roff returns the page as man reads it.
+// roff returns the page in the roff format that man reads.
 func (p *page) roff(date time.Time) []byte {
-	// Without hyphenation: most long words are keys and flags.
+	// Hyphenation is off, because most long words are keys and flags.
 	return fmt.Appendf(nil, ".TH %s %d %s \"Holdfast %s\" \"Holdfast Manual\"\n.nh\n.ad l\n.SH NAME\n%s \\- %s\n%s",
 		strings.ToUpper(p.name), p.section, date.Format(time.DateOnly), version.Version, p.name, escape(p.summary), p.body.String())
 }
@@ -38,7 +38,7 @@ func (p *page) heading(title string) {
 	fmt.Fprintf(&p.body, ".SH %s\n", escape(strings.ToUpper(title)))
 }
 
-// text adds a command's help text. Lines that begin with a space form a table, and are left unchanged.
+// `text` adds a command's help text. Lines that begin with a space form a table, and are left unchanged.
 func (p *page) text(help string) {
 	for block := range strings.SplitSeq(strings.Trim(help, "\n"), "\n\n") {
 		if written := p.body.String(); !strings.HasPrefix(written[strings.LastIndex(strings.TrimSuffix(written, "\n"), "\n")+1:], ".SH") {
@@ -61,7 +61,7 @@ func (p *page) text(help string) {
 	}
 }
 
-// item adds a term, what follows it, and its meaning.
+// `item` adds a list entry that consists of a term, the term's argument, and its meaning.
 func (p *page) item(term, argument, meaning string) {
 	fmt.Fprintf(&p.body, ".TP\n\\fB%s\\fR", escape(term))
 	if argument != "" {

@@ -27,7 +27,7 @@ func commandPages(cmd *cobra.Command) []*page {
 		}
 	}
 	for _, topic := range cmd.Commands() {
-		// The topic of the flags repeats the options and the exit codes.
+		// The "flags" help topic would repeat the options and the exit codes.
 		if topic.IsAdditionalHelpTopicCommand() && topic.Name() != "flags" {
 			p.heading(strings.ReplaceAll(topic.Name(), "-", " "))
 			p.text(topic.Long)

@@ -47,7 +47,7 @@ func (c *Cluster) freeName() string {
 	}
 }
 
-// Node finds a node by its name, n1 or 1.
+// Node finds a node by its name, which may be written as "n1" or "1".
 func (c *Cluster) Node(name string) (Node, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,8 +58,7 @@ func (c *Cluster) Node(name string) (Node, error) {
 	return *n, nil
 }
 
-// Forget stops a node that was removed from the cluster and drops it from the
-// file. Its data and log stay.
+// Forget stops a node that was removed from the cluster and drops it from the file. The node's data and log are kept.
 func (c *Cluster) Forget(name string) error {
 	return c.locked(func() error {
 		n, err := c.find(name)
@@ -74,7 +73,7 @@ func (c *Cluster) Forget(name string) error {
 	})
 }
 
-// WaitUp waits until a node answers, member or not.
+// WaitUp waits until a node answers, whether or not the node is a cluster member yet.
 func (c *Cluster) WaitUp(ctx context.Context, limit time.Duration, name string) error {
 	n, err := c.Node(name)
 	if err != nil {

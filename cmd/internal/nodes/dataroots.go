@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// AllowData adds directories in which jobs may read and write files, for the nodes that are started from now on.
+// AllowData adds directories in which jobs may read and write files. The change applies to nodes that are started afterwards.
 func (c *Cluster) AllowData(urls ...string) error {
 	return c.locked(func() error {
 		for _, u := range urls {
@@ -35,8 +35,8 @@ func (c *Cluster) checkOverlap(url string) error {
 	return err
 }
 
-// connectorArgs returns a node's flags for connectors, or none for a program of a release without them. A data directory that has since become
-// a place for checkpoints is left out.
+// connectorArgs returns a node's connector flags. It returns none if `binary` is from a release that lacks these flags. A data
+// directory that has since become a checkpoint location is left out.
 func (c *Cluster) connectorArgs(binary string) (args []string) {
 	const rootsFlag = "--connector-allowed-roots"
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

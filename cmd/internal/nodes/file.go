@@ -12,17 +12,17 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// fileName is the file that describes a local cluster, in its directory.
+// fileName is the name of the file that describes a local cluster. The file is in the cluster's directory.
 const fileName = "cluster.json"
 
-// fileVersion rises when an older program would misread the file. Version 2 added TLS, without which the nodes would not reach each
-// other.
+// fileVersion is incremented when an older program would misread the file. Version 2 added TLS, without which the nodes would not
+// reach each other.
 const fileVersion = 2
 
 type file struct {
 	Version int    `json:"version"`
 	TLSDir  string `json:"tls_dir,omitempty"`
-	// AllowedRoots are those of storage.allowed-roots, beside the cluster's own directories.
+	// AllowedRoots lists the values of storage.allowed-roots, other than the cluster's own directories.
 	AllowedRoots []string `json:"allowed_roots,omitempty"`
 	// DataRoots are passed to the nodes as connector.allowed-roots.
 	DataRoots []string `json:"data_roots,omitempty"`
@@ -36,7 +36,7 @@ type Node struct {
 	Name          string `json:"name"`
 	ClientAddress string `json:"client_address"`
 	PeerAddress   string `json:"peer_address"`
-	// Joined says that the node was added later: it is not among the first members.
+	// Joined is set if the node was added later, rather than being an initial member.
 	Joined bool `json:"joined,omitempty"`
 	// Pid is the id of the most recently started process, or 0 if it has been stopped.
 	Pid int `json:"pid"`
@@ -44,11 +44,10 @@ type Node struct {
 	dir string
 }
 
-// DataDir returns the node's --data-dir, absolute. It is also the argument by which
-// the node's process is known.
+// DataDir returns the node's --data-dir as an absolute path. This argument also identifies the node's process.
 func (n Node) DataDir() string { return filepath.Join(n.dir, n.Name) }
 
-// Log returns the file with the node's stderr.
+// Log returns the path of the file that receives the node's stderr.
 func (n Node) Log() string { return filepath.Join(n.dir, "logs", n.Name+".log") }
 
 func (c *Cluster) load() error {
@@ -76,8 +75,8 @@ func (c *Cluster) load() error {
 	return nil
 }
 
-// check refuses a file with invalid names or pids, which would point outside the directory, or send signals to whole process
-// groups.
+// `check` rejects a file with invalid names or pids. An invalid name could point outside the directory, and an invalid pid could
+// send signals to a whole process group.
 func (f file) check() error {
 	seen := map[string]bool{}
 	for _, n := range f.Nodes {
@@ -94,7 +93,7 @@ func (f file) check() error {
 	return nil
 }
 
-// save replaces the file in one step, so that a reader sees the old or the new one.
+// `save` replaces the file atomically, so that a reader sees either the old or the new version.
 func (c *Cluster) save() error {
 	f := file{Version: 1, Nodes: c.nodes, TLSDir: c.tlsDir, AllowedRoots: c.roots, DataRoots: c.dataRoots, Replaced: c.replaced}
 	if f.TLSDir != "" {
@@ -111,7 +110,7 @@ func (c *Cluster) save() error {
 	return os.Rename(path+".new", path)
 }
 
-// locked reads the file, runs f, and writes the file back, all under a lock that excludes other processes.
+// `locked` reads the file, runs f, and writes the file back, all under a lock that excludes other processes.
 func (c *Cluster) locked(f func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -18,13 +18,13 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
-// MaxNodes is bounded by the ports that --base-port lays out.
+// MaxNodes is the maximum size of a local cluster. It is limited by the port layout of --base-port.
 const MaxNodes = 9
 
 // stopGrace is how long a node may take to drain.
 const stopGrace = 15 * time.Second
 
-// Cluster is the nodes of one directory. Safe for concurrent use.
+// Cluster manages the nodes in one directory. It is safe for concurrent use.
 type Cluster struct {
 	dir string
 	// Bound makes the nodes die with this process; see procs.Spec.
@@ -38,7 +38,7 @@ type Cluster struct {
 	mu     sync.Mutex
 	nodes  []Node
 	tlsDir string
-	// roots are the allowed roots besides SavepointDir and CheckpointDir.
+	// `roots` lists the allowed roots other than SavepointDir and CheckpointDir.
 	roots     []string
 	dataRoots []string
 	replaced  string
@@ -46,8 +46,7 @@ type Cluster struct {
 	children map[string]*procs.Process
 }
 
-// Open reads the cluster in dir. An *exit.Error with code NotFound says that
-// there is none.
+// Open reads the cluster in dir. If there is none, Open returns an *exit.Error with code NotFound.
 func Open(dir string) (*Cluster, error) {
 	c, err := at(dir)
 	if err != nil {
@@ -56,9 +55,8 @@ func Open(dir string) (*Cluster, error) {
 	return c, c.load()
 }
 
-// Create lays out a cluster of n nodes in dir, or opens the one that is there.
-// With basePort 0 free ports are chosen; they stay the same afterwards. With a
-// tlsDir all ports have TLS.
+// Create lays out a cluster of n nodes in dir, or opens the existing cluster there. If basePort is 0, Create chooses free ports,
+// which then stay fixed. If tlsDir is set, all ports use TLS.
 func Create(dir string, n, basePort int, tlsDir string) (*Cluster, error) {
 	if n < 1 || n > MaxNodes {
 		return nil, exit.Errorf(exit.Usage, "a local cluster must have 1 to %d nodes, got %d", MaxNodes, n)
@@ -121,7 +119,7 @@ func (c *Cluster) place(fresh *Cluster, n int) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(tmp) //nolint:errcheck // an empty directory at worst
+	defer os.RemoveAll(tmp) //nolint:errcheck // at worst, an empty directory is left behind
 	fresh.dir = tmp
 	if err := fresh.save(); err != nil {
 		return err
@@ -143,7 +141,7 @@ func (c *Cluster) sameShape(n int) error {
 	return nil
 }
 
-// Dir returns the cluster's directory, absolute.
+// Dir returns the absolute path of the cluster's directory.
 func (c *Cluster) Dir() string { return c.dir }
 
 // Nodes returns the nodes that the cluster's file lists.
@@ -189,8 +187,8 @@ func (c *Cluster) Kill(name string) (Node, error) {
 	return killed, procs.WaitGone(killed.Pid, killed.DataDir(), stopGrace)
 }
 
-// Stop sends SIGTERM to every node and SIGKILL after a while, or SIGKILL at once if hard is set. It returns the nodes that
-// were running.
+// Stop sends SIGTERM to every node, followed by SIGKILL after a grace period. If `hard` is set, it sends SIGKILL immediately. It
+// returns the nodes that were running.
 func (c *Cluster) Stop(hard bool) ([]Node, error) {
 	var stopped []Node
 	err := c.locked(func() error {

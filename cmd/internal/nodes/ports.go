@@ -19,8 +19,7 @@ const (
 // server's default ports.
 const peerPortStep = 10
 
-// addresses chooses client and peer addresses of n nodes on the loopback
-// interface. With base 0 they are free at this moment.
+// `addresses` chooses loopback client and peer addresses for n nodes. If `base` is 0, it picks ports that are currently free.
 func addresses(n, base int) (client, peer []string, err error) {
 	if base == 0 {
 		return freeAddresses(n)

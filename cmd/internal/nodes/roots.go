@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// SavepointDir returns the cluster's own directory for savepoints, as a URL; "" where its
-// path cannot be written as one.
+// SavepointDir returns the URL of the cluster's own savepoint directory, or "" if the path cannot be written as a URL.
 func (c *Cluster) SavepointDir() string { return c.ownRoot("savepoints") }
 
 // CheckpointDir is like SavepointDir for checkpoints.
@@ -50,9 +49,8 @@ func checkCommas(url string) error {
 	return nil
 }
 
-// Allow adds directories below which checkpoints and savepoints may lie. Nodes that are
-// started from then on allow them, also when another program starts them. It returns those
-// that are new.
+// Allow adds directories under which checkpoints and savepoints may be stored. The change applies to nodes that are started
+// afterwards, even by another program. Allow returns the newly added directories.
 func (c *Cluster) Allow(urls ...string) (added []string, err error) {
 	for _, u := range urls {
 		if err := checkRoot(u); err != nil {
@@ -96,7 +94,7 @@ func (c *Cluster) rootArgs() ([]string, error) {
 	return []string{"--storage-allowed-roots", strings.Join(roots, ",")}, nil
 }
 
-// Replace records which context was current before this cluster, and returns the previous record. "" clears the record.
+// Replace records which context was current before this cluster, and returns the previous record. An empty name clears the record.
 func (c *Cluster) Replace(context string) (before string, err error) {
 	err = c.locked(func() error {
 		before, c.replaced = c.replaced, context

@@ -16,8 +16,8 @@ import (
 // servingPoll is the polling interval for a node's health.
 const servingPoll = 20 * time.Millisecond
 
-// Start starts those of the named nodes that are not running, or all if none is named, using the server program at binary.
-// It returns the nodes that it started, without waiting for them.
+// Start starts the named nodes, or all nodes if none is named, and skips nodes that are already running. `binary` is the path of
+// the server program. Start returns the nodes that it started, without waiting for them.
 func (c *Cluster) Start(binary string, names ...string) ([]Node, error) {
 	var started []Node
 	err := c.locked(func() error {

@@ -13,15 +13,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// The files of a --tls-dir beside NAME.crt and NAME.key of each node.
+// The files that a --tls-dir contains in addition to each node's NAME.crt and NAME.key.
 const (
 	caFile     = "ca.crt"
 	clientCert = "client.crt"
 	clientKey  = "client.key"
 )
 
-// checkTLSDir reports the files that a cluster of n nodes lacks. It returns the absolute path, because the nodes may be restarted
-// from another directory.
+// checkTLSDir reports any files that a cluster of n nodes needs but that are missing from dir. It returns the absolute path of dir,
+// because the nodes may be restarted from another directory.
 func checkTLSDir(dir string, n int) (string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -83,7 +83,7 @@ func (c *Cluster) tlsArgs(node string) []string {
 		"--access-audit-file", filepath.Join(c.dir, "logs", node+".audit"))
 }
 
-// ClientTLS returns the TLS settings for the cluster's clients, or the zero value if it has no TLS.
+// ClientTLS returns the TLS settings for the cluster's clients, or the zero value if the cluster does not use TLS.
 func (c *Cluster) ClientTLS() grpctls.Settings {
 	if c.tlsDir == "" {
 		return grpctls.Settings{}

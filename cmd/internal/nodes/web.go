@@ -10,14 +10,14 @@ import (
 // anyPort lets a node take a free port.
 const anyPort = "127.0.0.1:0"
 
-// daemonFile is what a node writes into its data directory once it answers.
+// daemonFile is the file that a node writes into its data directory once the node answers requests.
 type daemonFile struct {
 	PID            int    `json:"pid"`
 	RESTAddress    string `json:"rest_address"`
 	ConsoleAddress string `json:"console_address"`
 }
 
-// daemonFile reads the file of the node's last start. The result is empty if the node never started.
+// daemonFile reads the file that the node wrote at its last start. The result is empty if the node never started.
 func (n Node) daemonFile() (f daemonFile) {
 	raw, err := os.ReadFile(filepath.Join(n.DataDir(), "daemon.json"))
 	if err != nil || json.Unmarshal(raw, &f) != nil {
@@ -32,7 +32,7 @@ func (n Node) webArgs() []string {
 	return []string{"--rest-listen", freeAgain(before.RESTAddress), "--console-listen", freeAgain(before.ConsoleAddress)}
 }
 
-// freeAgain returns the address if it is a free loopback port, else any port.
+// freeAgain returns the given address if it is a free loopback port, and anyPort otherwise.
 func freeAgain(address string) string {
 	if host, _, err := net.SplitHostPort(address); err != nil || host != "127.0.0.1" {
 		return anyPort

@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 )
 
-// PR_SET_PDEATHSIG fires when the *thread* that forked ends, and Go ends
-// threads when it likes. So one goroutine owns a thread for the life of this
-// process and does every such start.
+// PR_SET_PDEATHSIG fires when the *thread* that forked ends, and Go ends threads at any time. Therefore one goroutine owns a thread
+// for the life of this process, and starts every child that uses this signal.
 var (
 	boundOnce   sync.Once
 	boundStarts chan boundStart

@@ -18,8 +18,8 @@ func commandLine(pid int) ([]string, error) {
 	return args, nil
 }
 
-// exiting reports whether the process has lost its memory, and so its command
-// line, but not all of its threads: they may be in the middle of a write.
+// `exiting` reports whether the process has released its memory, and with it the command line, but still has live threads. Those
+// threads may be in the middle of a write.
 func exiting(pid int) bool {
 	args, err := commandLine(pid)
 	if err != nil || len(args) != 1 || args[0] != "" {

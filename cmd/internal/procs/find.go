@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// Find returns the path of a program. It uses the environment variable env if that is set, and otherwise looks in this
-// executable's directory and then in PATH.
+// Find returns the path of a program. It uses the environment variable named by `env` if that variable is set, and otherwise looks
+// in this executable's directory and then in PATH.
 func Find(name, env string) (string, error) {
 	if path := os.Getenv(env); path != "" {
 		if _, err := exec.LookPath(path); err != nil {

@@ -12,8 +12,8 @@ import (
 // or that does not exist.
 var ErrNotOurs = errors.New("the process was not started by this program")
 
-// Is reports whether pid runs now with arg as one of its arguments. A zombie
-// has no command line and so is not running.
+// Is reports whether the process `pid` is currently running with `arg` as one of its arguments. A zombie has no command line and so
+// is not running.
 func Is(pid int, arg string) bool {
 	if pid <= 0 {
 		return false
@@ -33,8 +33,7 @@ func Signal(pid int, arg string, sig syscall.Signal) error {
 // pollEvery is the polling interval for a process that is not a child, whose exit is not signalled.
 const pollEvery = 10 * time.Millisecond
 
-// WaitGone waits until Is(pid, arg) is false and every thread has ended. It returns an error if that takes longer than
-// limit.
+// WaitGone waits until Is(pid, arg) is false and every thread has ended. It returns an error if that takes longer than `limit`.
 func WaitGone(pid int, arg string, limit time.Duration) error {
 	deadline := time.Now().Add(limit)
 	for Is(pid, arg) || exiting(pid) {
@@ -46,8 +45,8 @@ func WaitGone(pid int, arg string, limit time.Duration) error {
 	return nil
 }
 
-// End sends SIGTERM unless hard is set, waits for grace, and then sends SIGKILL. A pid that no longer belongs to our process
-// counts as ended.
+// End sends SIGTERM unless `hard` is set, waits for up to `grace`, and then sends SIGKILL. A pid that no longer belongs to our
+// process counts as ended.
 func End(pid int, arg string, hard bool, grace time.Duration) error {
 	if !hard {
 		if done, err := ended(Signal(pid, arg, syscall.SIGTERM)); done {
@@ -63,7 +62,7 @@ func End(pid int, arg string, hard bool, grace time.Duration) error {
 	return WaitGone(pid, arg, grace)
 }
 
-// ended interprets the result of sending a signal. A process that is already gone counts as ended, without an error.
+// `ended` interprets the result of sending a signal. A process that is already gone counts as ended, without an error.
 func ended(err error) (bool, error) {
 	if errors.Is(err, ErrNotOurs) || errors.Is(err, syscall.ESRCH) {
 		return true, nil

@@ -1,5 +1,5 @@
-// Package procs starts processes, watches them and ends them by pid. It checks the command line of a process that another program
-// may have started before signalling it, because the pid may have been reused.
+// Package procs starts processes, watches them and ends them by pid. Before signalling a process that another program may have
+// started, the package checks the process's command line, because the pid may have been reused.
 package procs
 
 import (
@@ -15,17 +15,15 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 )
 
-// Spec is a process to start, in a session of its own so that a terminal's
-// Ctrl-C does not reach it.
+// Spec describes a process to start. The process runs in its own session, so that a terminal's Ctrl-C does not reach it.
 type Spec struct {
 	Path string
 	Args []string
-	// Env is added to this process's environment and wins over it.
+	// Env is added to this process's environment, and overrides variables of the same name.
 	Env []string
 	// The caller must close Stdout and Stderr. A nil file means /dev/null.
 	Stdout, Stderr *os.File
-	// DieWithParent lets the kernel end the process with SIGKILL if this one
-	// dies without having ended it. Linux only; elsewhere it does nothing.
+	// DieWithParent makes the kernel kill the child with SIGKILL if this process dies first. It has an effect only on Linux.
 	DieWithParent bool
 }
 
@@ -38,16 +36,16 @@ type Process struct {
 
 // Exit describes how a process ended.
 type Exit struct {
-	// Code is its exit code, -1 if a signal ended it.
+	// Code is the process's exit code, or -1 if a signal ended the process.
 	Code int
-	// Signal is 0 if it ended by itself.
+	// Signal is the signal that ended the process, or 0 if the process exited by itself.
 	Signal syscall.Signal
 }
 
 // OK reports whether the process exited by itself with code 0.
 func (e Exit) OK() bool { return e.Code == 0 && e.Signal == 0 }
 
-// String is "exit code 1" or "SIGKILL".
+// String returns text such as "exit code 1" or "SIGKILL".
 func (e Exit) String() string {
 	if e.Signal == 0 {
 		return fmt.Sprintf("exit code %d", e.Code)
@@ -86,8 +84,8 @@ func Start(spec Spec) (*Process, error) {
 // identityLimit is far more than exec needs to put the arguments in place.
 const identityLimit = time.Second
 
-// awaitIdentity waits until the process has its command line, by which Is recognizes it. Starting a process returns in the middle
-// of exec, before the command line is in place.
+// awaitIdentity waits until the process has its command line, by which Is recognizes it. The call that starts a process returns in
+// the middle of exec, before the command line is in place.
 func (p *Process) awaitIdentity() {
 	deadline := time.Now().Add(identityLimit)
 	for p.Alive() && time.Now().Before(deadline) {
@@ -99,8 +97,7 @@ func (p *Process) awaitIdentity() {
 }
 
 func (p *Process) wait(cmd *exec.Cmd) {
-	// The error repeats what the state says, and the streams are files, so
-	// nothing is copied that could fail.
+	// The error only repeats the process state. The streams are files, so there is no copying that could fail.
 	_ = cmd.Wait()
 	p.exit = exitOf(cmd.ProcessState)
 	close(p.done)
@@ -116,13 +113,13 @@ func exitOf(state *os.ProcessState) Exit {
 // Pid returns the process id.
 func (p *Process) Pid() int { return p.pid }
 
-// Done is closed when the process has ended and was reaped.
+// Done returns a channel that is closed when the process has ended and been reaped.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Exit returns how the process ended. It is valid only after Done is closed.
 func (p *Process) Exit() Exit { return p.exit }
 
-// Alive reports whether it has not ended yet.
+// Alive reports whether the process is still running.
 func (p *Process) Alive() bool {
 	select {
 	case <-p.done:
@@ -132,7 +129,7 @@ func (p *Process) Alive() bool {
 	}
 }
 
-// Signal sends a signal to the process alone. It is not an error if the process has already ended.
+// Signal sends a signal to the process only, not to its group. It is not an error if the process has already ended.
 func (p *Process) Signal(sig syscall.Signal) error {
 	if !p.Alive() {
 		return nil

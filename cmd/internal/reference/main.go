@@ -1,4 +1,5 @@
-// Command reference writes the site's pages of the commands and of the Go client into a directory. Run it at the top of the repository.
+// Command reference writes the site's reference pages for the commands and the Go client into a directory. Run it from the root of
+// the repository.
 package main
 
 import (
@@ -44,7 +45,7 @@ func run(dir string) error {
 	return nil
 }
 
-// writeCommand writes the help of a command, of the commands below it, and of its help topics.
+// writeCommand writes the help for a command, its subcommands and its help topics.
 func writeCommand(w io.Writer, cmd *cobra.Command) {
 	level := max(2, len(strings.Fields(cmd.CommandPath())))
 	fmt.Fprintf(w, "%s %s\n\n", strings.Repeat("#", level), cmd.CommandPath())

@@ -20,7 +20,7 @@ import (
 
 const module, client = "github.com/holdfast-io/holdfast/", "clients/go"
 
-// packagePages returns a page for each public package of the Go client, and their index, by file name.
+// packagePages returns a page for each public package of the Go client, plus an index page. The result is keyed by file name.
 func packagePages() (map[string]string, error) {
 	pages := map[string]string{"go/index.md": "# Go API\n\n| package | purpose |\n|---|---|\n"}
 	return pages, filepath.WalkDir(client, func(dir string, entry fs.DirEntry, err error) error {
@@ -118,7 +118,8 @@ func (p *packagePage) writeComment(text string, examples []*doc.Example) {
 	}
 }
 
-// linkTo returns the URL of a name in a comment. Fields and the methods of interfaces have no heading, so they lead to their type.
+// linkTo returns the URL of a name in a comment. Fields and the methods of interfaces have no heading, so their links point to
+// their type.
 func (p *packagePage) linkTo(link *comment.DocLink) string {
 	switch {
 	case link.ImportPath == "" && (link.Recv == "" || p.hasMethod(link.Recv, link.Name)):

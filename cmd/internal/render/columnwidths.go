@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// shortID is how many of an id's 32 digits a narrow terminal shows. Commands accept such a prefix.
+	// shortID is the number of digits, out of an id's 32, that a narrow terminal shows. Commands accept such a prefix.
 	shortID = 8
-	// leastCell is the width down to which a column is cut.
+	// leastCell is the minimum width to which a column is truncated.
 	leastCell = 10
 )
 
 var idRE = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// fit returns the lines of the table and the widths of its columns. To fit a narrow terminal, it first shortens ids, then drops
+// `fit` returns the lines of the table and the widths of its columns. To fit a narrow terminal, it first shortens ids, then drops
 // optional columns, and then truncates the widest columns.
 func (t *Table) fit() (lines [][]string, widths []int) {
 	lines = append([][]string{t.Header}, t.Rows...)
@@ -60,7 +60,7 @@ func widthsOf(lines [][]string) []int {
 	return widths
 }
 
-// total returns the width of a line, with two spaces between the columns.
+// `total` returns the width of a line, with two spaces between the columns.
 func total(widths []int) int {
 	sum := 2 * (len(widths) - 1)
 	for _, w := range widths {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 )
 
-// quiet is how long a wait may last before progress is shown.
+// `quiet` is how long a wait may last before progress is shown.
 const quiet = 2 * time.Second
 
 // Progress shows what a command is waiting for once the wait exceeds two seconds: as one updating line on a terminal, and
@@ -19,7 +19,7 @@ type Progress struct {
 	tty  bool
 	mu   sync.Mutex
 	what string
-	// drawn is set while the terminal's line holds our text.
+	// `drawn` is set while the terminal's current line shows the progress text.
 	drawn bool
 	stop  chan struct{}
 	done  chan struct{}
@@ -33,7 +33,7 @@ func StartProgress(w io.Writer, what string) *Progress {
 	return p
 }
 
-// Set changes what is waited for. Safe for concurrent use.
+// Set changes the text that says what the command is waiting for. It is safe for concurrent use.
 func (p *Progress) Set(what string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -31,14 +31,14 @@ func ParseFormat(s string) (Format, error) {
 	return "", fmt.Errorf("--output must be table or json, got %q", s)
 }
 
-// Table is rows under a header. A row may have fewer cells than the header.
+// Table holds a header and rows. A row may have fewer cells than the header.
 type Table struct {
 	Header []string
 	Rows   [][]string
 	// Style colours the header and the status words.
 	Style Style
-	// Width is the width of the terminal, or 0 without one. Spare lists the headers of the columns that are dropped first if the
-	// table is too wide.
+	// Width is the width of the terminal, or 0 if the output is not a terminal. Spare lists the headers of the columns that are
+	// dropped first if the table is too wide.
 	Width int
 	Spare []string
 }
@@ -95,7 +95,7 @@ func JSONLine(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// Time prints milliseconds since 1970 in local time; 0 is "-".
+// Time formats a Unix time in milliseconds as local time. It returns "-" for 0.
 func Time(ms int64) string {
 	if ms == 0 {
 		return "-"
@@ -103,7 +103,7 @@ func Time(ms int64) string {
 	return time.UnixMilli(ms).Format("2006-01-02 15:04:05.000")
 }
 
-// Minute is Time without seconds.
+// Minute is like Time, but omits the seconds.
 func Minute(ms int64) string {
 	if ms == 0 {
 		return "-"

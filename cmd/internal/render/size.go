@@ -22,8 +22,8 @@ func Size(w io.Writer) (columns, rows int) {
 	return int(size.Col), int(size.Row)
 }
 
-// Wrap breaks a text between words so that no line, including the indent of later lines, is longer than width. A command in
-// backquotes counts as one word. Width 0 leaves the text unchanged.
+// Wrap breaks a text between words so that no line, including the indent of later lines, is longer than `width`. A command in
+// backquotes counts as one word. A width of 0 leaves the text unchanged.
 func Wrap(text string, width, indent int) string {
 	if width <= indent+10 {
 		return text
@@ -47,7 +47,7 @@ func Wrap(text string, width, indent int) string {
 	return b.String()
 }
 
-// unbroken returns the parts of a text between which a line may end.
+// `unbroken` splits a text at the positions where a line break is allowed.
 func unbroken(text string) (out []string) {
 	quoted := false
 	for _, w := range strings.Split(text, " ") {
@@ -81,7 +81,7 @@ func Head(text string, columns, rows int) (head string, left int) {
 	return b.String(), left
 }
 
-// visible counts the characters of a line without its colours and its end.
+// `visible` counts the characters of a line, excluding colour codes and the line ending.
 func visible(line string) (n int) {
 	line = strings.TrimRight(line, "\n")
 	for line != "" {

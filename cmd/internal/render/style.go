@@ -8,8 +8,8 @@ import (
 // Style colours words. The zero value leaves them as they are.
 type Style struct{ on bool }
 
-// StyleFor colours only on a terminal, and not where NO_COLOR is set
-// (https://no-color.org) or the terminal is dumb.
+// StyleFor returns the style for w. The style uses colour only if w is a terminal, the terminal is not dumb, and NO_COLOR
+// (https://no-color.org) is not set.
 func StyleFor(w io.Writer) Style {
 	_, no := os.LookupEnv("NO_COLOR")
 	return Style{on: IsTerminal(w) && !no && os.Getenv("TERM") != "dumb"}
@@ -37,7 +37,7 @@ func (s Style) Green(text string) string { return s.wrap("32", text) }
 // Yellow marks something that needs attention.
 func (s Style) Yellow(text string) string { return s.wrap("33", text) }
 
-// words maps the status words in tables and sentences to their colours.
+// `words` maps the status words in tables and sentences to their colours.
 var words = map[string]func(Style, string) string{
 	"RUNNING": Style.Green, "FINISHED": Style.Green, "COMPLETED": Style.Green, "leader": Style.Green, "follower": Style.Green,
 	"CREATED": Style.Yellow, "RESTARTING": Style.Yellow, "SUSPENDED": Style.Yellow, "PENDING": Style.Yellow, "WAITING": Style.Yellow,

@@ -21,16 +21,16 @@ const maxMachines = 15
 
 // Machines describes a cluster with one node on each of several machines.
 type Machines struct {
-	// Hosts are their names or IP addresses, for clients and for each other.
+	// Hosts lists the machines' names or IP addresses, which both clients and other nodes use.
 	Hosts          []string
 	Port, PeerPort uint16
-	// ConfigDir is where the files of a node will be on its machine.
+	// ConfigDir is the directory in which a node's files will be installed on its machine.
 	ConfigDir string
 	// CheckpointDir is the URL of the default directory for checkpoints; it may be empty.
 	CheckpointDir string
 }
 
-// NodeName returns the name of the i-th node, from 0.
+// NodeName returns the name of the node with the zero-based index i.
 func NodeName(i int) string { return "n" + strconv.Itoa(i+1) }
 
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$`)
@@ -80,7 +80,7 @@ func (m Machines) Addresses() (all []string) {
 	return all
 }
 
-// Write adds a directory for each machine to the directory that Begin created. None of them contains the key of a CA.
+// Write adds a directory for each machine to the directory that Begin created. None of these directories contains a CA key.
 func (m Machines) Write(dir string, nodes *authority.Authority) error {
 	for i, host := range m.Hosts {
 		own := filepath.Join(dir, NodeName(i))

@@ -15,17 +15,17 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
 )
 
-// Administrators is the group of the first user. The nodes' configuration gives it the role administer.
+// Administrators is the group of the first user. The nodes' configuration grants this group the `administer` role.
 const Administrators = "administrators"
 
 // The names of the files in a cluster's directory.
 const (
 	// TLSDir is the directory with the certificate authorities and the files that the following constants name.
 	TLSDir = "tls"
-	// Client is the first user's certificate, without .crt and .key; TokenFile has the same user's token.
+	// Client is the file name of the first user's certificate, without .crt and .key. TokenFile holds the same user's token.
 	Client    = "client"
 	TokenFile = "client.token"
-	// TokensFile has the tokens that nodes accept.
+	// TokensFile lists the tokens that nodes accept.
 	TokensFile = "tokens.yaml"
 )
 
@@ -66,7 +66,7 @@ func Begin(dir, admin string) (*authority.Authority, error) {
 	return authority.Create(tls, authority.OfNodes)
 }
 
-// AddToken makes a token, and adds its hash to a file of tokens, which need not exist.
+// AddToken creates a token and adds its hash to a token file. The file need not exist yet.
 func AddToken(file string, e tokens.Entry) (token string, err error) {
 	token = tokens.New()
 	e.SHA256, e.Expires = tokens.Hash(token), e.Expires.UTC().Truncate(time.Second)
@@ -76,7 +76,7 @@ func AddToken(file string, e tokens.Entry) (token string, err error) {
 	return token, ChangeTokens(file, func(all []tokens.Entry) ([]tokens.Entry, error) { return append(all, e), nil })
 }
 
-// ReadTokens reads a file of tokens. The error matches fs.ErrNotExist where there is none.
+// ReadTokens reads a token file. The error matches fs.ErrNotExist if the file does not exist.
 func ReadTokens(file string) ([]tokens.Entry, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {

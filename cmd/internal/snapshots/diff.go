@@ -7,21 +7,21 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Entries yields entries in the order of key group and key. A Reader is one.
+// Entries yields state entries ordered by key group and key. Reader implements it.
 type Entries interface {
 	// Next returns nil after the last entry or on an error. Err then returns the error.
 	Next() *holdfastv1.StateEntry
 	Err() error
 }
 
-// Counts are the differences by their kind.
+// Counts holds the number of differences of each kind.
 type Counts struct{ Added, Removed, Changed uint64 }
 
 // Any reports whether there is a difference.
 func (c Counts) Any() bool { return c != Counts{} }
 
-// Merge compares two states, and calls the function differs for each key whose entries differ. The argument before is nil if the
-// key was added, and the argument after is nil if it was removed. Merge keeps only one entry of each state in memory.
+// Merge compares two states, and calls `differs` for each key whose entries differ. `before` is nil if the key was added, and
+// `after` is nil if the key was removed. Merge keeps only one entry of each state in memory.
 func Merge(a, b Entries, differs func(before, after *holdfastv1.StateEntry) error) (n Counts, err error) {
 	before, after := a.Next(), b.Next()
 	for before != nil || after != nil {
@@ -66,7 +66,7 @@ func compare(a, b *holdfastv1.StateEntry) int {
 	return cmp.Or(cmp.Compare(a.GetKeyGroup(), b.GetKeyGroup()), bytes.Compare(place(a), place(b)))
 }
 
-// place returns the sort key of an entry.
+// `place` returns the sort key of an entry.
 func place(e *holdfastv1.StateEntry) []byte {
 	if part := e.GetPart(); len(part) > 0 {
 		return part

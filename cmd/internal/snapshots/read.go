@@ -21,7 +21,7 @@ const (
 	// openLimit is how long a node may take to send the first entries. For a backend's native snapshot it may have to fetch files
 	// first.
 	openLimit = 5 * time.Minute
-	// verifyLimit bounds reading every file.
+	// verifyLimit is the timeout for reading all files of a snapshot.
 	verifyLimit = 12 * time.Hour
 )
 
@@ -52,7 +52,7 @@ type Reader struct {
 	err        error
 }
 
-// Open begins to read. Close must be called.
+// Open starts reading the requested state. The caller must call Close.
 func Open(ctx context.Context, c *connect.Cluster, request *holdfastv1.ReadSnapshotRequest) (*Reader, error) {
 	var r *Reader
 	err := c.DoWithin(ctx, openLimit, func(try context.Context, conn grpc.ClientConnInterface) error {
@@ -105,7 +105,7 @@ func (r *Reader) Err() error {
 	return exit.FromRPC(r.err)
 }
 
-// Close ends the reading.
+// Close stops reading.
 func (r *Reader) Close() { r.cancel() }
 
 // Verification is the result of reading every file of a snapshot.
@@ -114,7 +114,7 @@ type Verification struct {
 	Verified *holdfastv1.SnapshotVerified
 }
 
-// Verify reads every file of a snapshot, and calls found with the number of problems so far.
+// Verify reads every file of a snapshot, and calls `found` with the number of problems found so far.
 func Verify(ctx context.Context, c *connect.Cluster, path string, found func(int)) (*Verification, error) {
 	var v *Verification
 	err := c.DoWithin(ctx, verifyLimit, func(ctx context.Context, conn grpc.ClientConnInterface) error {

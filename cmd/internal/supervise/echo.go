@@ -26,7 +26,8 @@ func (s *Supervisor) echo(p Process, done <-chan struct{}) {
 	}
 }
 
-// copyFrom copies a file from an offset on, and returns the bytes copied. A removed file or a closed terminal does not end the run.
+// copyFrom copies the named file to w, starting at `offset`, and returns the number of bytes copied. A removed file or a closed
+// terminal does not end the run.
 func copyFrom(w io.Writer, name string, offset int64) int64 {
 	f, err := os.Open(name)
 	if err != nil {

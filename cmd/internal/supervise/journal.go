@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	// runsKept is how many runs are remembered, and processesKept is how many processes of each run.
+	// runsKept is the number of runs that are remembered. processesKept is the number of processes that are remembered for each
+	// run.
 	runsKept      = 200
 	processesKept = 100
 )
 
-// Run is the record of one `holdfast run`, by which the files of a job's processes are found later.
+// Run is the record of one `holdfast run`. It is used later to find the files of a job's processes.
 type Run struct {
 	SubmissionID string       `json:"submission_id"`
 	StartedMs    int64        `json:"started_ms"`
@@ -63,7 +64,7 @@ func OpenJournal(dir, submissionID, program, jobName string) (*Journal, error) {
 
 func runPath(dir, submissionID string) string { return filepath.Join(dir, submissionID+".json") }
 
-// Started notes a process.
+// Started records that a process has started.
 func (j *Journal) Started(p Process) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -74,7 +75,7 @@ func (j *Journal) Started(p Process) error {
 	return j.write()
 }
 
-// Job notes which job the run serves.
+// Job records which job the run serves.
 func (j *Journal) Job(id, name string) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

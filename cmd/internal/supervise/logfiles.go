@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// LogNames names the output files of a run's processes, after Flink's
-// flink-<user>-jobmanager-<n>-<host>.out: each new process takes the next n,
-// so that a restart never writes into what its predecessor wrote.
+// LogNames names the output files of a run's processes, following Flink's pattern flink-<user>-jobmanager-<n>-<host>.out. Each new
+// process takes the next n, so that a restarted process never writes into its predecessor's files.
 type LogNames struct {
 	Dir  string
 	User string
@@ -36,8 +35,7 @@ func (l LogNames) Path(n int, ext string) string {
 	return filepath.Join(l.Dir, l.prefix()+strconv.Itoa(n)+l.suffix()+ext)
 }
 
-// Create makes the files with the next number: one above the highest in the
-// directory, from 0.
+// Create creates the files with the next number, which is one above the highest number in the directory. Numbers start at 0.
 func (l LogNames) Create() (Files, error) {
 	if err := os.MkdirAll(l.Dir, 0o755); err != nil {
 		return Files{}, err
@@ -49,7 +47,7 @@ func (l LogNames) Create() (Files, error) {
 	for ; ; n++ {
 		out, err := createNew(l.Path(n, ".out"))
 		if errors.Is(err, os.ErrExist) {
-			// Another run took the number in this moment.
+			// Another run has just taken this number.
 			continue
 		}
 		if err != nil {
@@ -77,7 +75,7 @@ func (l LogNames) next() (int, error) {
 	return next, nil
 }
 
-// number reads n from a name of the form of Path.
+// `number` extracts n from a file name in the format that Path returns.
 func (l LogNames) number(name string) (int, bool) {
 	rest, ok := strings.CutSuffix(name, ".out")
 	if !ok {
@@ -102,7 +100,7 @@ func createNew(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o644)
 }
 
-// clean turns any text into a safe part of a file name.
+// `clean` turns any text into a safe part of a file name.
 func clean(s string) string {
 	if s == "" {
 		return "unknown"

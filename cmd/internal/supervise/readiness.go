@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/readiness"
 )
 
-// readyFile returns where the process of a slot says that it is ready.
+// readyFile returns the path of the file through which a slot's process reports that it is ready.
 func (s *Supervisor) readyFile(slot int) string {
 	return filepath.Join(s.cfg.ReadyDir, strconv.Itoa(slot))
 }

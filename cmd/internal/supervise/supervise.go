@@ -1,6 +1,5 @@
-// Package supervise keeps operator processes running: it starts them, tells
-// the cluster at once when one is gone, starts another in its place, and ends
-// them all.
+// Package supervise keeps workers running. It starts them, notifies the cluster immediately when one exits, starts a replacement,
+// and finally stops them all.
 package supervise
 
 import (
@@ -20,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
-// Config is a run: some processes of one program under one submission id.
+// Config describes a run: a set of processes of one program that share a submission id.
 type Config struct {
 	Path string
 	Args []string
@@ -33,13 +32,13 @@ type Config struct {
 	Parallelism int
 	JobName     string
 	Logs        LogNames
-	// Restart is set if a failed process is restarted.
+	// Restart enables restarting failed processes.
 	Restart bool
 	// MinDelay and MaxDelay limit the pause before a restart. The pause doubles with each failure that comes soon after a start.
 	MinDelay, MaxDelay time.Duration
-	// GiveUp ends the run after this many consecutive processes have each lived for less than the constant steady. 0 means never.
+	// GiveUp ends the run after this many consecutive processes have each lived for less than the constant `steady`. 0 means never.
 	GiveUp int
-	// Over is called when a process has ended, with the number of consecutive ends in its slot. It returns true if no replacement
+	// Over is called when a process has ended, with the number of consecutive exits in its slot. It returns true if no replacement
 	// is needed. If Over is nil, only failed processes are replaced.
 	Over func(ctx context.Context, exit procs.Exit, ends int) bool
 	// Grace is the time between SIGTERM and SIGKILL.
@@ -48,7 +47,8 @@ type Config struct {
 	Report func(ctx context.Context, processID string) error
 	// Event is called for each event, one call at a time.
 	Event func(Event)
-	// ReadyDir is the directory in which the processes report their readiness, for Ready. If it is "", they do not.
+	// ReadyDir is the directory in which the processes report their readiness, for Ready. If it is "", they do not report
+	// readiness.
 	ReadyDir string
 	// Stdout and Stderr, if set, get a copy of the processes' output files.
 	Stdout, Stderr io.Writer
@@ -57,7 +57,7 @@ type Config struct {
 // steady is how long a process must live to reset the count of consecutive failures.
 const steady = 10 * time.Second
 
-// Reporting an exit takes at most reportLimit, or lastReportLimit if the user is waiting for the run to end.
+// Reporting an exit takes at most reportLimit. If the user is waiting for the run to end, it takes at most lastReportLimit.
 const (
 	reportLimit     = 10 * time.Second
 	lastReportLimit = 2 * time.Second
@@ -103,7 +103,7 @@ type Supervisor struct {
 	mu      sync.Mutex
 	running map[int]Process
 	handles map[int]*procs.Process
-	// stopping prevents further processes from starting.
+	// `stopping` is set to prevent further processes from starting.
 	stopping bool
 	reports  sync.WaitGroup
 	eventMu  sync.Mutex
@@ -117,10 +117,10 @@ func New(cfg Config) *Supervisor {
 	}
 }
 
-// SubmissionID names this run; the processes have it as HOLDFAST_SUBMISSION_ID.
+// SubmissionID returns the id of this run. The processes receive it as HOLDFAST_SUBMISSION_ID.
 func (s *Supervisor) SubmissionID() string { return s.submissionID }
 
-// randomID is 128 random bits in hexadecimal.
+// randomID returns 128 random bits in hexadecimal.
 func randomID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails: crypto/rand ends the program instead
@@ -164,7 +164,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	return nil
 }
 
-// keep runs the process of one slot, and restarts it when it ends too early.
+// `keep` runs the process of one slot, and restarts it when it ends too early.
 func (s *Supervisor) keep(ctx context.Context, slot int) error {
 	delay, ends := s.cfg.MinDelay, 0
 	for ctx.Err() == nil {
@@ -203,7 +203,7 @@ func (s *Supervisor) over(ctx context.Context, exit procs.Exit, ends int) bool {
 	return s.cfg.Over(ctx, exit, ends)
 }
 
-// one starts a single process and waits for it to end.
+// `one` starts a single process and waits for it to end.
 func (s *Supervisor) one(slot int) (procs.Exit, error) {
 	handle, p, err := s.start(slot)
 	if err != nil || handle == nil {
@@ -264,7 +264,7 @@ func (s *Supervisor) environment(processID string) []string {
 	return env
 }
 
-// report reports an exit in the background, so that a restart does not wait for it.
+// `report` notifies the cluster of a process's exit in the background, so that a restart does not wait for the call.
 func (s *Supervisor) report(p Process) {
 	if s.cfg.Report == nil {
 		return
@@ -293,8 +293,7 @@ func (s *Supervisor) event(e Event) {
 	s.cfg.Event(e)
 }
 
-// stop forwards SIGTERM and, after the grace, SIGKILL. It returns when all
-// processes have ended.
+// `stop` sends SIGTERM to all processes, followed by SIGKILL after the grace period. It returns when all processes have ended.
 func (s *Supervisor) stop() {
 	s.mu.Lock()
 	s.stopping = true
@@ -324,7 +323,7 @@ func (s *Supervisor) KillNow() {
 	}
 }
 
-// Kill ends the process with this pid with SIGKILL, if it is one of ours.
+// Kill sends SIGKILL to the process with the given pid, if that process belongs to this supervisor.
 func (s *Supervisor) Kill(pid int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 )
 
-// Set is the flags of one command line.
+// Set holds the flags of one command line.
 type Set struct {
 	// Groups are the flags as the help lists them, in the order of the reference page.
 	Groups []Group
@@ -40,7 +40,7 @@ func Register(fs *pflag.FlagSet) *Set {
 	return s
 }
 
-// group returns the flags with a title: either the newest group, or a new one.
+// `group` returns the flag set with the given title. That is either the most recent group or a new one.
 func (s *Set) group(title string) *pflag.FlagSet {
 	if n := len(s.Groups); n > 0 && s.Groups[n-1].Title == title {
 		return s.Groups[n-1].Flags
@@ -62,7 +62,7 @@ func (s *Set) Values() []config.FlagValue {
 	return out
 }
 
-// usage returns the help of a flag: one clause in the style of other commands, and the default.
+// `usage` returns a flag's help text: one clause in the style of other commands, followed by the default.
 func usage(k *config.Key) string {
 	text := k.Summary()
 	text = strings.ToLower(text[:1]) + text[1:]

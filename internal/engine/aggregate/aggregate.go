@@ -98,24 +98,24 @@ func (f folding[IN, N]) Add(value IN, acc N) N { return f.fold(acc, f.value(valu
 func (f folding[IN, N]) GetResult(acc N) N     { return acc }
 func (f folding[IN, N]) Merge(a, b N) N        { return f.fold(a, b) }
 
-// SumOf adds up the numbers that a function takes from values.
+// SumOf adds up the numbers that `value` extracts from the inputs.
 func SumOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	return folding[IN, N]{"sum", value, 0, func(a, b N) N { return a + b }}
 }
 
-// MinOf keeps the smallest of the numbers that a function extracts from the values.
+// MinOf keeps the smallest of the numbers that `value` extracts from the inputs.
 func MinOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	_, highest := bounds[N]()
 	return folding[IN, N]{"min", value, highest, func(a, b N) N { return min(a, b) }}
 }
 
-// MaxOf keeps the largest of the numbers that a function extracts from the values.
+// MaxOf keeps the largest of the numbers that `value` extracts from the inputs.
 func MaxOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	lowest, _ := bounds[N]()
 	return folding[IN, N]{"max", value, lowest, func(a, b N) N { return max(a, b) }}
 }
 
-// bounds returns the lowest and the highest number of a type.
+// bounds returns the lowest and the highest number of type N.
 func bounds[N Number]() (lowest, highest N) {
 	low, high := reflect.ValueOf(&lowest).Elem(), reflect.ValueOf(&highest).Elem()
 	switch bits := low.Type().Size() * 8; {
@@ -131,12 +131,12 @@ func bounds[N Number]() (lowest, highest N) {
 	return lowest, highest
 }
 
-// AverageOf returns the arithmetic mean of the numbers that a function takes from values. M is the type of its accumulator.
+// AverageOf returns the arithmetic mean of the numbers that `value` extracts from the inputs. M is the accumulator type.
 func AverageOf[M meanLike, IN any, N Number](value func(IN) N) Function[IN, M, float64] {
 	return average[IN, N, M]{value}
 }
 
-// Kind returns the name of a built-in function for a window's definition, or the given fallback name if fn is not built in.
+// Kind returns the name of the built-in function fn, for use in a window's definition. If fn is not built in, Kind returns `own`.
 func Kind(fn any, own string) string {
 	if builtIn, ok := fn.(interface{ kind() string }); ok {
 		return builtIn.kind()
@@ -164,7 +164,7 @@ type meanLike interface {
 	}
 }
 
-// NodeOp returns the operation with which a node can apply a function itself, or 0 if the function must run in the program.
+// NodeOp returns the operation that a node can run in place of fn, or 0 if fn must run in the program.
 func NodeOp(fn any) statevalue.Op {
 	if builtIn, ok := fn.(interface{ nodeOp() statevalue.Op }); ok {
 		return builtIn.nodeOp()

@@ -1,3 +1,3 @@
-// Package aggregate has the built-in aggregate functions: sum, minimum, maximum, count and average. Windows, reducing and
+// Package aggregate provides the built-in aggregate functions: sum, minimum, maximum, count and average. Windows, reducing and
 // aggregating state, and the simple mode share them.
 package aggregate

@@ -1,7 +1,7 @@
 package aggregate
 
-// NullBits are the 8 bytes of a sum, a minimum or a maximum that has had only nulls. Such an accumulator has no room for a flag. As a
-// float64 they are a NaN that no arithmetic produces, and as an int64 an arbitrary number above 9.2e18.
+// NullBits is the 8-byte value of a sum, minimum or maximum that has seen only nulls. Such an accumulator has no room for a flag.
+// As a float64, the value is a NaN that no arithmetic produces. As an int64, it is an arbitrary number above 9.2e18.
 const NullBits = 0x7FF8_6E75_6C6C_0001
 
 // SkipNil applies fn to the values that are not nil. Its accumulator and its result are nil until the first such value arrives.

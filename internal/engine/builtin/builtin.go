@@ -1,4 +1,4 @@
-// Package builtin has the operators that programs in all languages use by name: distinct and top. The operators never decode a
+// Package builtin provides the operators that programs in all languages use by name: distinct and top. The operators never decode a
 // program's values, so one implementation serves them all. See "Built-in operators" in ../DESIGN.md.
 package builtin
 
@@ -22,7 +22,7 @@ var operators = map[string]operator{
 }
 
 type operator struct {
-	// add validates the properties, and adds the operator to the graph of its input.
+	// `add` validates the properties and adds the operator to the input stream's graph.
 	add func(in *Input, uid string, spec Spec) (*Output, error)
 	// properties lists the properties that the operator knows, without TypeProperty.
 	properties []string
@@ -86,7 +86,7 @@ func (op operator) check(spec Spec) error {
 	return nil
 }
 
-// number returns a property that is a whole number from 1 to most. what names it in an error.
+// number returns the value of a property, which must be an integer from 1 to `most`. `what` describes the value in error messages.
 func (s Spec) number(property, what string, most int64) (int64, error) {
 	n, err := strconv.ParseInt(s.Properties[property], 10, 64)
 	if err != nil || n < 1 || n > most {
@@ -95,8 +95,8 @@ func (s Spec) number(property, what string, most int64) (int64, error) {
 	return n, nil
 }
 
-// computes describes the operator for its definition. A new version of a program takes over the operator's state only if this text stays
-// the same, so settings must include every property on which the stored state depends.
+// `computes` describes the operator for its definition. A new version of a program takes over the operator's state only if this
+// text stays the same, so `settings` must include every property on which the stored state depends.
 func (s Spec) computes(settings ...string) string {
 	words := append([]string{s.Name}, settings...)
 	if typ := s.Properties[TypeProperty]; typ != "" {

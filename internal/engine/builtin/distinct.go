@@ -15,11 +15,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Names of timers. A result timer has the time of a record: the watermark emits the record, and data time makes that result final.
+// Timer names. A result timer is set to a record's timestamp. The record is emitted when the watermark reaches that time, and the
+// result becomes final when data time reaches it.
 const resultTimers, expiryTimers = "result", "expiry"
 
-// addDistinct adds an operator that emits a record unless its key has an earlier record, less than the time to live before it in event
-// time. Of a key's records with the same time, the one with the least bytes is the earliest. Records have no fields.
+// addDistinct adds an operator that drops duplicates. A record is a duplicate if it follows an earlier record of the same key by
+// less than the time to live, in event time. Among a key's records with equal timestamps, the one whose bytes sort first counts as
+// the earliest. Records have no fields.
 func addDistinct(in *Input, uid string, spec Spec) (*Output, error) {
 	ttl, err := spec.number("ttl-ms", "the time to live in ms", window.MaxMillis)
 	if err != nil {
@@ -37,17 +39,18 @@ func addDistinct(in *Input, uid string, spec Spec) (*Output, error) {
 	return out, nil
 }
 
-// distinct is the function of the operator. Its methods are about the current key.
+// `distinct` implements the distinct operator. Its methods act on the current key.
 type distinct struct {
 	ttl  int64
 	op   *chain.Operator
 	emit chain.Emitter[rounds.Row]
 	here chain.Place
 
-	// runs has the final records, and inputs has the provisional ones.
+	// `runs` holds the final records, and `inputs` holds the provisional ones.
 	runs   runs
 	inputs *provisional.Inputs
-	// emitted has a hash of each result that is not final yet, by timeKey. A duplicate that changes no result therefore emits nothing.
+	// `emitted` holds a hash of each result that is not final yet, keyed by timeKey. A duplicate that changes no result therefore
+	// emits nothing.
 	emitted *state.Map[[]byte, []byte]
 	results *provisional.Results
 }
@@ -101,8 +104,8 @@ func (d *distinct) take(row rounds.Row) error {
 	return d.changed(at)
 }
 
-// isLate reports whether a record can no longer be decided: the runs before it may have expired, or it would turn a final result into a
-// duplicate.
+// isLate reports whether it is too late to decide if a record is a duplicate: either the earlier runs may have expired, or the
+// record would turn a final result into a duplicate.
 func (d *distinct) isLate(at int64) (bool, error) {
 	dataTime := d.op.Time.DataTime
 	if at > dataTime {
@@ -115,7 +118,7 @@ func (d *distinct) isLate(at int64) (bool, error) {
 	return next != nil, err
 }
 
-// addFinal adds a record that cannot be withdrawn. It starts or extends a run, and may join that run with the next one.
+// addFinal adds a record that cannot be withdrawn. The record starts or extends a run, and may join that run with the next one.
 func (d *distinct) addFinal(at int64, record []byte) error {
 	own, err := d.runs.latestThrough(at)
 	if err != nil {
@@ -147,11 +150,11 @@ func (d *distinct) addFinal(at int64, record []byte) error {
 	return d.runs.put(own)
 }
 
-// expiry returns the data time from which every record that could be a duplicate of a run is late.
+// `expiry` returns the data time at which r expires. From then on, every record that could be a duplicate within r is late.
 func (d *distinct) expiry(r *run) int64 { return window.Later(r.last, 2*d.ttl) }
 
-// changed updates the results after the records of a time have changed. Only two results depend on those records: the result of that
-// time, and that of the next time with a record.
+// `changed` updates the results after the records with timestamp `at` have changed. Only two results depend on those records: the
+// result for `at`, and the result for the next timestamp that has a record.
 func (d *distinct) changed(at int64) error {
 	times, err := d.withNextTime(at)
 	if err != nil {
@@ -173,7 +176,7 @@ func (d *distinct) changed(at int64) error {
 	return d.results.End()
 }
 
-// withNextTime returns a time, and the first time within the time to live after it that has a result or may get one.
+// withNextTime returns `at`, followed by the first later timestamp within the time to live that has a result or may get one.
 func (d *distinct) withNextTime(at int64) ([]int64, error) {
 	from, to := window.Later(at, 1), window.Later(at, d.ttl-1)
 	next, found, err := d.inputs.FirstTime(from, to)
@@ -190,7 +193,7 @@ func (d *distinct) withNextTime(at int64) ([]int64, error) {
 	if following != nil {
 		next = min(next, following.first)
 	}
-	emitted, err := d.emitted.Whole() // which still knows a run that has just been joined with the one before it
+	emitted, err := d.emitted.Whole() // this map still lists a run that was just merged into the previous one
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +206,7 @@ func (d *distinct) withNextTime(at int64) ([]int64, error) {
 	return []int64{at, next}, nil
 }
 
-// resultAt returns the record that the operator has to emit for a time, or nil.
+// resultAt returns the record that the operator has to emit for the given timestamp, or nil.
 func (d *distinct) resultAt(at int64) (record []byte, err error) {
 	own, err := d.runs.latestThrough(at)
 	switch {
@@ -231,7 +234,8 @@ func (d *distinct) resultAt(at int64) (record []byte, err error) {
 	return record, err
 }
 
-// update emits, replaces or withdraws the result of a time, or waits for the watermark. With final, that result cannot change afterwards.
+// `update` emits, replaces or withdraws the result for the given timestamp, or waits for the watermark. If `final` is set, the
+// result cannot change afterwards.
 func (d *distinct) update(at int64, revision, final bool) error {
 	record, err := d.resultAt(at)
 	if err != nil {
@@ -264,7 +268,7 @@ func (d *distinct) update(at int64, revision, final bool) error {
 	return d.emitResult(at, bytes.Clone(record), revision || emitted)
 }
 
-// remember stores what later updates have to know about the result of a time.
+// `remember` stores what later updates need to know about the result for the given timestamp.
 func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error {
 	if !withdrawn && !final {
 		if err := d.op.Time.Set(slot.DataTime, at, resultTimers, true); err != nil {
@@ -308,7 +312,7 @@ func (d *distinct) emitResult(at int64, record []byte, revision bool) error {
 		return d.emit(rounds.Row{Value: record})
 	}
 	_, err := d.op.RunUnit(emit, func() (string, string, chain.Letter) {
-		value, _, _ := Record(record).Split() // take has checked the record
+		value, _, _ := Record(record).Split() // `take` has already validated the record
 		return "result", "the first record of " + slot.ShownTime(at), chain.Letter{"result": chain.TypedValue("json", value)}
 	})
 	if err == nil {
@@ -342,7 +346,7 @@ func (d *distinct) onTimer(f chain.Firing) error {
 	return d.results.End()
 }
 
-// expire removes the runs that have expired by a time. A run that has grown since it set its timer gets a new one.
+// `expire` removes the runs that have expired by the given time. A run that has grown since its timer was set gets a new timer.
 func (d *distinct) expire(through int64) error {
 	for {
 		oldest, err := d.runs.earliestBetween(chain.BeginOfTime, chain.EndOfTime)

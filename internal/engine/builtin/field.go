@@ -64,15 +64,16 @@ func compareNumbers(a, b []byte) int {
 	if bytes.Equal(a, b) {
 		return 0
 	}
-	x, _ := strconv.ParseFloat(string(a), 64) // checkField has seen the errors
+	x, _ := strconv.ParseFloat(string(a), 64) // checkField has already reported any errors
 	y, _ := strconv.ParseFloat(string(b), 64)
 	switch {
 	case math.IsNaN(x) || math.IsNaN(y):
-		return cmp.Compare(y, x) // which has NaN as the least number
+		return cmp.Compare(y, x) // cmp.Compare sorts NaN first
 	case x != y || x == 0 || math.IsInf(x, 0):
 		return cmp.Compare(x, y)
 	}
-	// Different numbers may round to the same float64. Its range bounds their exponents, and so the size of these fractions.
+	// Different numbers may round to the same float64. The range of float64 bounds their exponents, and therefore the size of these
+	// fractions.
 	exactX, isX := new(big.Rat).SetString(string(a))
 	exactY, isY := new(big.Rat).SetString(string(b))
 	if !isX || !isY {

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// Record is what a built-in operator takes and emits: a list whose first element is an encoded value of the program. The other elements
-// are fields, which each operator defines for its input and its output.
+// Record is the input and output type of built-in operators. It is a list whose first element is a program's encoded value. The
+// other elements are fields, which each operator defines for its input and its output.
 type Record []byte
 
 var errRecord = errors.New("a record of a built-in operator must be a list that starts with a value, and has no null elements")

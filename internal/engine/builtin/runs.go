@@ -9,15 +9,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// run stands for final records of one key, each of which follows the one before it by less than the time to live.
+// A `run` represents a sequence of final records of one key. Each record follows the previous one by less than the time to live.
 type run struct {
-	// first and last are the times of the first and the last record.
+	// `first` and `last` are the timestamps of the first and the last record.
 	first, last int64
-	// record is the first record. It is empty once its result is final.
+	// `record` holds the first record of the run. It is cleared once the record's result is final.
 	record []byte
 }
 
-// runs has the runs of the current key in a map. A key of the map is timeKey(first), and a value has last in 8 bytes, and then the record.
+// `runs` stores the runs of the current key in a map. Each map key is timeKey(first). Each value holds `last` in 8 bytes, followed
+// by the record.
 type runs struct {
 	stored *state.Map[[]byte, []byte]
 }
@@ -29,7 +30,7 @@ func timeKey(at int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64
 
 func timeOfKey(key []byte) int64 { return int64(binary.BigEndian.Uint64(key) ^ 1<<63) }
 
-// latestThrough returns the last run that starts at or before a time, or nil.
+// latestThrough returns the last run that starts at or before the given time, or nil.
 func (r runs) latestThrough(at int64) (*run, error) {
 	e, err := r.stored.Whole()
 	if err != nil {
@@ -39,7 +40,7 @@ func (r runs) latestThrough(at int64) (*run, error) {
 	return runAt(e.MapSeek(after).Previous())
 }
 
-// earliestBetween returns the first run that starts from one time to another, both included, or nil.
+// earliestBetween returns the first run that starts between `from` and `to`, inclusive, or nil.
 func (r runs) earliestBetween(from, to int64) (*run, error) {
 	e, err := r.stored.Whole()
 	if err != nil {

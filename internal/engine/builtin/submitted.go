@@ -12,8 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// AddSubmitted adds an operator of a job that a program has submitted itself, and that leaves the operator to the nodes. job lists all
-// operators of that job. The operator's edges carry bare records.
+// AddSubmitted adds a built-in operator that the nodes run for a job which a program submitted itself. `job` lists all operators of
+// that job. The operator's edges carry bare records.
 func AddSubmitted(g *chain.Graph, o *holdfastv1.Operator, job []*holdfastv1.Operator) (*chain.Node, error) {
 	spec, err := specOf(o)
 	if err != nil {
@@ -77,7 +77,7 @@ func specOf(o *holdfastv1.Operator) (Spec, error) {
 	return spec, nil
 }
 
-// bareRecords is the chain.Serializer for edges to and from a program that does not know rows.
+// bareRecords is the chain.Serializer for edges to and from a program that does not use rows.
 type bareRecords struct{}
 
 func (bareRecords) Serialize(dst []byte, r rounds.Row) ([]byte, error) {

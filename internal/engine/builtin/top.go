@@ -15,11 +15,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// maxRanks is the largest n. Each record of a window reads and writes the window's n best records.
+// maxRanks is the largest n that the top operator accepts. Each record added to a window reads and rewrites the window's n best
+// records.
 const maxRanks = 10_000
 
-// addTop adds a window that emits its n best records. An input has one sort field for each direction in the property order. A result has
-// the fields rank, start and end of the window, and revision (0 or 1), all as decimal numbers.
+// addTop adds a window that emits its n best records. Each input record has one sort field for each direction in the "order"
+// property. Each result has these fields, all decimal numbers: rank, window start, window end and revision (0 or 1).
 func addTop(in *Input, uid string, spec Spec) (*Output, error) {
 	n, err := spec.number("n", "the number of ranks", maxRanks)
 	if err != nil {
@@ -56,7 +57,8 @@ func emitRanks(_ string, w window.Window, best [][]byte, out *chain.Collector[ro
 	return nil
 }
 
-// ranking implements window.Contents. An accumulator is a list of at most n records, the best one first. A result has their values.
+// ranking implements window.Contents. An accumulator is a list of at most n records, the best one first. A result holds the values
+// of those records.
 type ranking struct {
 	n          int
 	descending []bool
@@ -142,7 +144,7 @@ func fieldError(index int, err error) error {
 	return fmt.Errorf("top cannot sort by field %d of its order: %w", index+1, err)
 }
 
-// rank sets best to the best records of some accumulators and provisional inputs.
+// `rank` sets `best` to the best records among the given accumulators and provisional inputs.
 func (r *ranking) rank(parts []window.Part, inputs []provisional.Input) (err error) {
 	r.best, r.added = r.best[:0], r.added[:0]
 	for _, p := range parts {
@@ -161,7 +163,7 @@ func (r *ranking) rank(parts []window.Part, inputs []provisional.Input) (err err
 	return nil
 }
 
-// insert puts a record at its rank in best, unless n records are better.
+// insert puts a record at its rank in `best`, unless n records are better.
 func (r *ranking) insert(record []byte) (err error) {
 	at, _ := slices.BinarySearchFunc(r.best, record, func(a, b []byte) int {
 		order, failed := r.compare(a, b)
@@ -174,7 +176,8 @@ func (r *ranking) insert(record []byte) (err error) {
 	return err
 }
 
-// compare orders two records by their sort fields. Their encoded values break ties, so that a ranking does not depend on arrival.
+// compare orders two records by their sort fields. Their encoded values break ties, so that a ranking does not depend on arrival
+// order.
 func (r *ranking) compare(a, b []byte) (order int, err error) {
 	if r.left, err = elements(r.left[:0], a); err != nil {
 		return 0, err
@@ -197,7 +200,7 @@ func (r *ranking) compare(a, b []byte) (order int, err error) {
 	return bytes.Compare(r.left[0], r.right[0]), nil
 }
 
-// appendBest appends best as an accumulator. The records may point into the free capacity of dst.
+// appendBest encodes `best` as an accumulator and appends it to dst. The records may point into the spare capacity of dst.
 func (r *ranking) appendBest(dst []byte) []byte {
 	r.encoded = r.encoded[:0]
 	for _, record := range r.best {

@@ -35,7 +35,7 @@ func Async[IN, OUT any](s Input[IN], uid string, capacity int, call func(context
 	return out
 }
 
-// asyncCall is the call for one value. The channel done is nil unless the call has been started and its result has not been taken.
+// asyncCall is the call for one value. The channel `done` is nil unless the call has been started and its result has not been taken.
 type asyncCall[IN, OUT any] struct {
 	value  IN
 	result OUT
@@ -43,18 +43,18 @@ type asyncCall[IN, OUT any] struct {
 	done   chan struct{}
 }
 
-// asyncStage starts the calls of later values while it waits for the current one. Those values are after any cut that is made
-// meanwhile, so no call is ever stored.
+// asyncStage starts the calls of later values while it waits for the current one. Any checkpoint taken meanwhile precedes those
+// values, so no call is ever stored.
 type asyncStage[IN, OUT any] struct {
 	unkeyedStage[*asyncCall[IN, OUT]]
 	ctx      context.Context
 	fn       func(context.Context, IN) (OUT, error)
 	capacity int
-	// started counts the values of the run whose first call has been started.
+	// `started` counts the values in the run for which the first call has been started.
 	started int
 }
 
-// await returns the result for the current value. If its record is retried, the function is called again.
+// await returns the result for the current value. If the value's record is retried, the function is called again.
 func (a *asyncStage[IN, OUT]) await(c *asyncCall[IN, OUT]) (OUT, error) {
 	if c.done == nil {
 		a.start(c)

@@ -29,7 +29,8 @@ func WithoutKey[IN, OUT, F any](bind func(F, Emitter[OUT], Place) func(IN) error
 	}
 }
 
-// AttachFunction adds an operator to an attachment. The job's assignments say where its records come from and go to.
+// AttachFunction adds an operator to an attachment. The job's assignments say where the operator's records come from and where they
+// go.
 func AttachFunction[IN, OUT, F any](job *Attachment, uid, kind, keyType string, fn F, bind func(F, Emitter[OUT], Place) Handler[Arrived[IN]]) {
 	env := job.Graph
 	in, to := PortableCodecs[IN, OUT](env, uid)
@@ -84,7 +85,7 @@ func ArrivedKeys[T any](rt *slot.Runtime) *Keying[Arrived[T]] {
 	return nil
 }
 
-// Add registers an operator. The parameter planned is the operator with which its function has declared its states.
+// Add registers an operator. `planned` is the Operator through which the operator's function declared its states.
 func (a *Attachment) Add(n *Node, planned *Operator, types *holdfastv1.Elsewhere) {
 	a.Nodes = append(a.Nodes, n)
 	a.Operators = append(a.Operators, &holdfastv1.AttachedOperator{

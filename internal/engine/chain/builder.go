@@ -20,7 +20,7 @@ type Builder struct {
 	Shared map[any]any
 }
 
-// Place registers an operator in the task, so that a failure of its code can name it.
+// Place registers an operator with the task, so that failures in the operator's code can be attributed to it.
 func (b *Builder) Place(uid string) Place {
 	b.Task.operators = append(b.Task.operators, uid)
 	return Place{b.Task, len(b.Task.operators) - 1}
@@ -34,7 +34,7 @@ func (b *Builder) Context(n *Node, keyed bool) *Operator {
 	}
 }
 
-// Open opens a function for this attempt and closes it at its end.
+// Open opens fn for this attempt, and closes fn when the attempt ends.
 func (b *Builder) Open(op *Operator, fn any) error {
 	b.Task.Closers = append(b.Task.Closers, func() error { return CloseFunction(fn) })
 	if err := op.Open(fn); err != nil {
@@ -46,7 +46,7 @@ func (b *Builder) Open(op *Operator, fn any) error {
 	return nil
 }
 
-// program creates the task for each attempt that a slot runs.
+// A `program` creates the task for each attempt that a slot runs.
 type program struct {
 	jobName  string
 	nodes    map[string]*Node

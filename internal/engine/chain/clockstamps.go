@@ -20,7 +20,7 @@ func (t *Timing) NoticeClockStamp(at int64) {
 		"treat that as the value's event time, not the time of any record. Use an event-time timer instead", slot.ShownTime(at)))
 }
 
-// feedsEventTime reports whether the output of an operator can reach a window or a join that goes by event time.
+// feedsEventTime reports whether the output of an operator can reach a window or a join that uses event time.
 func (g *Graph) feedsEventTime(from *Node) bool {
 	after := map[*Node]bool{from: true}
 	for _, n := range g.Nodes {

@@ -9,7 +9,7 @@ type CoHandler[IN1, IN2 any] struct {
 	Timer  func(Firing) error
 }
 
-// Connect adds an operator with two inputs. For each attempt, the function bind makes the handlers of a copy of fn.
+// Connect adds an operator with two inputs. For each attempt, `bind` creates the handlers from a copy of fn.
 func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kind string, fn F, bind func(F, *Collector[OUT]) CoHandler[IN1, IN2]) *Stream[OUT] {
 	env, by1, by2 := first.DataStream().Graph, first.Keying(), second.Keying()
 	n := env.Add(&Node{UID: uid, Name: kind + ": " + uid, FansOut: kind != "CoMap"})
@@ -33,7 +33,7 @@ func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kin
 		CoHandler[IN1, IN2]
 	}
 	key := new(opened)
-	// open builds the operator once for an attempt, for both arguments. The operator is a stage, so the operators after it are called
+	// `open` builds the operator once per attempt, for both inputs. The operator is a stage, so downstream operators are called
 	// directly.
 	open := func(b *Builder) (*opened, error) {
 		if o, _ := b.Shared[key].(*opened); o != nil {

@@ -3,7 +3,8 @@ package chain
 // Emitter passes a value to the operators downstream.
 type Emitter[T any] func(T) error
 
-// Collector passes a function's results downstream. Collect returns no error, so the collector keeps the first one for End.
+// Collector passes a function's results downstream. Collect returns no error, so the collector keeps the first downstream error for
+// End to return.
 type Collector[T any] struct {
 	Emit Emitter[T]
 	Here Place
@@ -18,7 +19,7 @@ func (c *Collector[T]) Begin() {
 	c.Here.Enter()
 }
 
-// End returns err, which the function has returned, or else the error of the downstream operators.
+// End returns err, the function's own error, if it is not nil. Otherwise End returns the error from the downstream operators.
 func (c *Collector[T]) End(err error) error {
 	if err == nil && c.Err == nil {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"hash/maphash"
 )
 
-// Combiner aggregates values on the sending side of an edge, so that the values of one key and one slice of time cross as one record.
-// It belongs to one attempt.
+// Combiner aggregates values on the sending side of an edge, so that the values of one key and one time slice are sent as one
+// record. A Combiner belongs to one attempt.
 type Combiner[T any] interface {
 	// Slice returns the slice of time for a timestamp. If ok is false, the value is sent by itself.
 	Slice(timestamp int64) (slice int64, ok bool)
@@ -17,22 +17,22 @@ type Combiner[T any] interface {
 	Accumulate(dst, old []byte, v T) ([]byte, error)
 }
 
-// Combining is set for an operator whose input may be combined.
+// Combining describes how senders may combine an operator's input.
 type Combining struct {
 	// New returns a Combiner for the type of the operator's input. New is nil if senders must not combine values. The operator then
 	// still accepts combined records that an earlier version of the program left in flight.
 	New func() any
 	// Form identifies the windows and the aggregate. An accumulator of another form cannot be merged.
 	Form uint32
-	// Spans is set for sessions. Their combined records also say which times they cover, and hold only values that are ahead of the
-	// sender's watermark, because late values of one slice may fare differently.
+	// Spans is set for session windows. Their combined records also carry the time range that they cover. These records hold only
+	// values that are ahead of the sender's watermark, because late values in one slice may be treated differently from each other.
 	Spans bool
 }
 
 // Combined is the part of a combined record after its first value.
 type Combined struct {
 	Form uint32
-	// Others is how many values the record stands for, besides its first.
+	// Others is the number of values that the record represents, not counting the first.
 	Others int
 	// Accumulator is the aggregate of all the values, including the first.
 	Accumulator []byte
@@ -60,7 +60,7 @@ const spanBytes = 8 + 8
 
 var errCombined = errors.New("a record has extra bytes after its value: another version of the program wrote it, perhaps for a window that this version does not have")
 
-// noteCombined stores the combined part of the current record, which is for the head of the chain.
+// noteCombined stores the combined part of the current record, for use by the head of the chain.
 func (t *Task) noteCombined(head *Node, b []byte) error {
 	if head.combining() == nil || len(b) != combinedBytes && len(b) != combinedBytes+spanBytes {
 		return errCombined
@@ -88,8 +88,8 @@ func (op *Operator) TakeCombined() *Combined {
 	return c
 }
 
-// combiningStage sends values to other subtasks, combined where it can. It keeps nothing from one call of process to the next, so no
-// barrier or watermark ever overtakes a value.
+// combiningStage sends values to other subtasks, combining them where possible. It keeps nothing from one call of `process` to the
+// next, so no barrier or watermark ever overtakes a value.
 type combiningStage[T any] struct {
 	unkeyedStage[T]
 	here     Place
@@ -100,13 +100,13 @@ type combiningStage[T any] struct {
 	send     func(v T, more *Combined) error
 
 	groups []group[T]
-	// places maps the hash of a key and a slice of time to the index of their group.
+	// `places` maps the hash of a key and a time slice to the index of their group.
 	places map[uint64]int
 	seed   maphash.Seed
 	keys   []byte
 }
 
-// group collects the values of one key within one slice of time.
+// A `group` collects the values of one key within one time slice.
 type group[T any] struct {
 	first          T
 	record, others int

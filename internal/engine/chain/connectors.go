@@ -21,7 +21,7 @@ const ProgramConnector = "program"
 // keyProperty names the key columns of a sink that upserts, whatever its connector.
 const keyProperty = "key"
 
-// ConnectorSink is a sink that a connector of the nodes writes exactly once.
+// ConnectorSink is a sink that a node-side connector writes with exactly-once delivery.
 type ConnectorSink struct {
 	Connector, Target string
 	Properties        map[string]string
@@ -37,7 +37,7 @@ func (s ConnectorSink) Open(context.Context, sink.OpenOptions) (sink.Writer, err
 	return nil, fmt.Errorf("%w: an exactly-once sink has no writer in the program, because the nodes write its records", sink.ErrPermanent)
 }
 
-// isConnectorSink reports whether a sink, which may be nil, is written by a connector of the nodes other than Kafka.
+// isConnectorSink reports whether s is written by a node-side connector other than Kafka. s may be nil.
 func isConnectorSink(s sink.Sink) bool {
 	if IsNilValue(s) {
 		return false
@@ -46,7 +46,7 @@ func isConnectorSink(s sink.Sink) bool {
 	return err == nil && spec.Guarantee == sink.ExactlyOnce && !traits.WritesTopics(traits.OfNamedSink(spec.Connector))
 }
 
-// hasKey reports whether a sink, which may be nil, is a connector of the nodes that replaces rows by their keys.
+// hasKey reports whether s is a node-side connector that replaces rows by key. s may be nil.
 func hasKey(s sink.Sink) bool {
 	if !isConnectorSink(s) {
 		return false
@@ -74,15 +74,15 @@ func (n *Node) hasSourceState() bool {
 	return here || onNodes
 }
 
-// ImpliesCheckpoints reports whether the job has a source or a sink for which it takes checkpoints even if the program does not
-// enable them.
+// ImpliesCheckpoints reports whether one of the job's sources or sinks turns checkpoints on, even if the program does not enable
+// them.
 func (g *Graph) ImpliesCheckpoints() bool {
 	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
 	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasSourceState() || isConnectorSink(n.SinkConnector()) }) ||
 		slices.ContainsFunc(actions, func(a ErrorAction) bool { return isConnectorSink(a.sink) })
 }
 
-// rowLetters is a sink that takes dead letters as rows.
+// rowLetters is a sink that writes dead letters as rows.
 type rowLetters struct{ RecordOutput }
 
 // Put implements RecordOutput.
@@ -125,7 +125,7 @@ func legibleValue(failed *slot.RecordError) []byte {
 	return Legible(failed.Decoded)
 }
 
-// Legible returns text and bytes as they are, and other values as JSON if they have such a form.
+// Legible returns text and bytes as they are, and other values as JSON where possible.
 func Legible(v any) []byte {
 	switch v := v.(type) {
 	case []byte:

@@ -46,11 +46,12 @@ func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, err
 	return l, nil
 }
 
-// has reports whether the chain has a sink for an operator's own action or, if the parameter owner is empty, for the job's action.
+// `has` reports whether the chain has a dead-letter sink for the error action of operator `owner`. An empty `owner` means the job's
+// action.
 func (l deadLetters) has(owner string) bool { return l[letterRoute{owner: owner}] != nil }
 
-// put writes a dead letter. If the value failed in a subtask other than the one that read it, put reads the source's record again.
-// If that record is gone, it writes the failed value instead.
+// `put` writes a dead letter. If the value failed in a subtask other than the one that read it, `put` reads the source record
+// again. If that record is gone, `put` writes the failed value instead.
 func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job, fanOut string) error {
 	r, original := failed.Record, !failed.Moved()
 	if !original {
@@ -108,7 +109,7 @@ func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.
 	}
 	for _, h := range r.Headers() {
 		if !strings.HasPrefix(h.Key, headerPrefix) {
-			// Kafka's own clients write only UTF-8 names, and a letter that the sink refuses would end every attempt.
+			// Kafka's own clients write only UTF-8 names, and a dead letter that the sink refuses would end every attempt.
 			out.Headers = append(out.Headers, sink.Header{Key: strings.ToValidUTF8(h.Key, "?"), Value: h.Value})
 		}
 	}

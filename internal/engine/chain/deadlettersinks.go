@@ -19,15 +19,15 @@ type deadLetterSource interface {
 
 // letterRoute names where a dead letter goes.
 type letterRoute struct {
-	// The field owner is the operator that has the action, or empty for the job's action. The field source is the uid of the
-	// record's source.
+	// `owner` is the operator that the error action belongs to, or empty for the job's action. `source` is the uid of the record's
+	// source.
 	owner, source string
 }
 
 // AddDeadLetters adds dead-letter sinks for each operator that may start a chain, if the job writes dead letters. The sinks are
 // operators of the job, so checkpoints cover them.
 func (g *Graph) AddDeadLetters() error {
-	// A keyed operator begins a chain at any parallelism above 1, which the job may get later.
+	// A keyed operator begins a chain at any parallelism above 1, and the job may be scaled up later.
 	heads, longest := g.heads(func(*Node) bool { return true }), g.heads(func(*Node) bool { return false })
 	operators := slices.Clone(g.Nodes)
 	for _, n := range operators {
@@ -55,7 +55,7 @@ func (g *Graph) AddDeadLetters() error {
 }
 
 // mayRunIn reports whether any code of operator n, even just its key selector, may run in the chain that begins with the given
-// head. The parameter longest maps each operator to the head of the longest chain that can contain it.
+// head. `longest` maps each operator to the head of the longest chain that can contain it.
 func mayRunIn(n, head *Node, longest map[*Node]*Node) bool {
 	before := map[string]bool{}
 	n.AddBefore(before)
@@ -63,7 +63,8 @@ func mayRunIn(n, head *Node, longest map[*Node]*Node) bool {
 		slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.keyed() && longest[in.From] == longest[head] }))
 }
 
-// addLetterSinks adds the sinks of one action to a chain, if that action writes dead letters. Their uids begin with the given name.
+// addLetterSinks adds the sinks for one error action to a chain, if that action writes dead letters. The uids of the sinks begin
+// with `name`.
 func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) error {
 	if !a.writesLetters() {
 		return nil

@@ -22,7 +22,7 @@ type Output[T any] struct {
 	side bool
 }
 
-// opener builds an operator and the operators after it, once for each attempt. The flag direct is set if a stage comes before it.
+// An `opener` builds an operator and its downstream operators, once per attempt. `direct` is set if a stage precedes the operator.
 type opener[T any] func(b *Builder, direct bool) (func(T) error, error)
 
 // consumer is an operator's input that consumes an output. The node decides whether both are in the same chain.
@@ -30,10 +30,10 @@ type consumer[T any] struct {
 	to    *Node
 	input int
 	by    *Keying[T]
-	// partition chooses the subtask for a value. If it is nil, the node chooses.
+	// `partition` chooses the subtask for a value. If `partition` is nil, the node chooses.
 	partition func(v T, subtasks int) int
 	open      opener[T]
-	// portable is set where another program takes the values.
+	// `portable` is set if another program receives the values.
 	portable *PortableCodec[T]
 }
 
@@ -45,11 +45,11 @@ type Edge struct {
 	KeyType string
 	// Table is set if the edge carries the table of a join.
 	Table bool
-	// The flag side is set if the edge carries a side output. The flag provisional is set if its values can be provisional. The
-	// flag stamped is set if an operator at or after the edge's end needs their stamps.
+	// `side` is set if the edge carries a side output. `provisional` is set if the edge's values can be provisional. `stamped` is
+	// set if the receiving operator, or one downstream of it, needs the values' stamps.
 	side, provisional, stamped bool
-	// Receive builds the function that takes the edge's records from other subtasks. The function check reports whether their type
-	// can be sent.
+	// Receive builds the function that receives the edge's records from other subtasks. `check` reports whether the record type can
+	// be sent.
 	Receive func(b *Builder) (func(value []byte) error, error)
 	check   func() error
 	// Show decodes a value for error messages.
@@ -109,7 +109,7 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 	}
 }
 
-// OpenOnce wraps the function open so that an operator with several inputs is built once for each attempt. Inputs from the same
+// OpenOnce wraps the function `open` so that an operator with several inputs is built once for each attempt. Inputs from the same
 // chain may come before or after a stage, so the operator is always called as if it came after a stage.
 func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 	type opened struct{ call, collect func(T) error }
@@ -138,8 +138,8 @@ func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 	}
 }
 
-// Connect builds the downstream operators, and returns the function that passes a value to all of them. The flag direct is set if
-// the output comes after a stage.
+// Connect builds the downstream operators, and returns the function that passes a value to all of them. `direct` is set if the
+// output comes after a stage.
 func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
 	var outs []func(T) error
 	var chained []*Node
@@ -243,7 +243,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		}
 		return out.PutRow(k, value, b.Task.Timestamp(), subtask, from)
 	}
-	// A failed record cannot be taken out of an accumulator again.
+	// A failed record cannot be removed from an accumulator.
 	if c.to.combining() != nil && c.to.combining().New != nil && codec.Delimited() && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
 		return combiningInput(b, here, c, send), nil
 	}
@@ -356,7 +356,7 @@ func decodeKey[K any](key []byte) (any, error) {
 	return c.Decode(key)
 }
 
-// CustomParallelism returns, for each output with a custom partitioner, the parallelism of the operator that consumes it.
+// CustomParallelism returns, for each output with a custom partitioner, the parallelism of the operator that consumes the output.
 func CustomParallelism[T any](rt *slot.Runtime, outputs []*Output[T]) map[uint32]uint32 {
 	found := map[uint32]uint32{}
 	for i, o := range outputs {

@@ -41,7 +41,7 @@ func Elsewhere[IN, OUT any](s Input[IN], uid string, in *PortableCodec[IN], out 
 	return taken
 }
 
-// WrapElsewhere names the operator in an error about a type that another program cannot read. It returns nil for nil.
+// WrapElsewhere names the operator in an error about a type that another program cannot read. It returns nil if err is nil.
 func WrapElsewhere(uid, what string, err error) error {
 	if err == nil {
 		return nil

@@ -6,8 +6,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A node runs single operators of a job that a program has submitted itself. The node's graph has stand-ins for their neighbours, which
-// are never run. Only the program knows which of its edges need stamps, so all of these edges have them.
+// A node runs individual operators of a job that a program has submitted itself. The node's graph contains placeholders for the
+// neighbouring operators, and the placeholders never run. Only the program knows which of its edges need stamps, so all of these
+// edges carry stamps.
 
 // ForeignInputs returns a stream with one part for each input of an operator in a job's specification.
 func ForeignInputs[T any](g *Graph, o *holdfastv1.Operator, serializer Serializer[T]) *Stream[T] {
@@ -18,7 +19,7 @@ func ForeignInputs[T any](g *Graph, o *holdfastv1.Operator, serializer Serialize
 	return all.Returns(serializer)
 }
 
-// ConnectForeign connects the output of an operator that takes ForeignInputs to its consumers among the operators of its job.
+// ConnectForeign connects the output of operator o, which reads from ForeignInputs, to its consumers in `job`.
 func ConnectForeign[T any](s *Stream[T], o *holdfastv1.Operator, job []*holdfastv1.Operator) {
 	n, out := s.Node, s.Out()
 	n.lag = int64(min(o.GetDefinition().GetDataTimeLagMs(), mostLag))

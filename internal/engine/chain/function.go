@@ -15,7 +15,7 @@ func Transform[IN, OUT, F any](s Input[IN], uid, kind string, fn F, bind func(F,
 	return Operate(s, uid, kind, fn, func(fn F, out Emitter[OUT], here Place) Handler[IN] { return Handler[IN]{Value: bind(fn, out, here)} })
 }
 
-// Operate adds an operator with one input. For each attempt, the function bind makes the handlers of a copy of fn.
+// Operate adds an operator with one input. For each attempt, `bind` creates the handlers from a copy of fn.
 func Operate[IN, OUT, F any](s Input[IN], uid, kind string, fn F, bind func(F, Emitter[OUT], Place) Handler[IN]) *Stream[OUT] {
 	in, by := s.DataStream(), s.Keying()
 	n := in.Graph.Add(&Node{UID: uid, Name: kind + ": " + uid, FansOut: kind != "Map" && kind != "Filter"})

@@ -26,20 +26,21 @@ type Graph struct {
 	MaxIdleLag time.Duration
 	// Withdrawals is false for a program in the simple mode whose client does not support withdrawals.
 	Withdrawals bool
-	// NeedsWithdrawals is set if the program asks for final results, which a cluster without withdrawals cannot give.
+	// NeedsWithdrawals is set if the program asks for final results, which a cluster without withdrawals cannot provide.
 	NeedsWithdrawals bool
 
-	// RecordErrors is the job's action for failed records, or nil if ErrorSettings decide it.
+	// RecordErrors is the job's action for failed records, or nil if ErrorSettings determine the action.
 	RecordErrors  *ErrorAction
 	ErrorSettings config.RecordErrors
-	// Policies are the actions of single operators, by uid.
+	// Policies holds the error actions of individual operators, by uid.
 	Policies map[string]ErrorAction
 
-	// OpenUserFunction opens a function of a Go program, whose Open method takes a type of the public API. It may be nil.
+	// OpenUserFunction opens a function of a Go program, whose Open method takes a public API type. The field may be nil.
 	OpenUserFunction func(op *Operator, fn any) error
 	// OpenWaiting declares the state in which records wait for the timers of a function. It may be nil, and may return nil.
 	OpenWaiting func(op *Operator, strictTime bool) (Waiting, error)
-	// NewScheduler, if set, builds the chain that starts at head in place of this package, and sets the task's scheduler.
+	// NewScheduler, if set, replaces this package's chain building. It builds the chain that starts at `head` and sets the task's
+	// scheduler.
 	NewScheduler func(b *Builder, head *Node) (slot.Task, error)
 
 	writers map[io.Writer]*lineWriter
@@ -67,7 +68,7 @@ func (g *Graph) Add(n *Node) *Node {
 	return n
 }
 
-// FreeUID returns uid, with a numeric suffix if an operator already has it.
+// FreeUID returns uid, with a numeric suffix if an operator already uses that uid.
 func (g *Graph) FreeUID(uid string) string {
 	free := uid
 	for i := 2; ; i++ {

@@ -26,10 +26,10 @@ type Guard struct {
 	// no such operator.
 	fanOut string
 
-	// failed has the run's failed records. Some of them have failed during collection, before their turn.
+	// `failed` holds the failed records of the run. Some of them failed during collection, before their turn to be processed.
 	failed map[int]*slot.RecordError
-	// marks[:depth] record where the open units began, and the remaining marks are kept for reuse. The field undo holds the
-	// functions that revert changes to operator state.
+	// marks[:depth] record where the open units began, and the remaining marks are kept for reuse. `undo` holds the functions that
+	// revert changes to operator state.
 	marks []*Mark
 	depth int
 	undo  []func()
@@ -59,7 +59,7 @@ func newGuard(t *Task, p policies, job string, log *slog.Logger) *Guard {
 	return &Guard{task: t, policies: p, job: job, log: log, failed: map[int]*slot.RecordError{}}
 }
 
-// call runs user code for the i-th record of the run, or for no record if i is negative. An error that is not the record's fault
+// `call` runs user code for the i-th record of the run, or for no record if i is negative. An error that is not the record's fault
 // ends the attempt.
 func (g *Guard) call(i int, code func() error) (failed *slot.RecordError, err error) {
 	defer func() {
@@ -80,8 +80,8 @@ func (g *Guard) call(i int, code func() error) (failed *slot.RecordError, err er
 	return g.task.Runtime.RecordError(i, g.task.RunningOperator(), err, ""), nil
 }
 
-// Collect collects the records of a run, and returns how many it has taken. Failing calls may be slow, so it stops as soon as enough
-// records in a row have failed to end the attempt.
+// Collect collects the records of a run, and returns how many were collected. Failing calls may be slow, so Collect stops as soon
+// as enough records in a row have failed to end the attempt.
 func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, error) {
 	g.BeginRun(run.Len())
 	row := uint32(0)
@@ -111,7 +111,7 @@ func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, err
 	return run.Len(), nil
 }
 
-// BeginRun marks the records of a new run that have ended earlier attempts as failed.
+// BeginRun starts a new run. It marks as failed any record that has ended earlier attempts.
 func (g *Guard) BeginRun(records int) {
 	clear(g.failed)
 	g.Tally.look(time.Now())
@@ -159,7 +159,7 @@ func (g *Guard) lookUpOnce() (record int, _ *slot.RecordError, _ error) {
 	return 0, nil, nil
 }
 
-// process runs the second step for the records from index n onwards.
+// `process` processes the collected records from index n onwards.
 func (g *Guard) process(n int) (int, error) {
 	for more := true; more; more = n < g.task.Collected && g.task.Runtime.MayGoOn() {
 		g.task.Record = n
@@ -195,7 +195,7 @@ func (g *Guard) one(n int) (err error) {
 	return g.task.Runtime.Commit()
 }
 
-// step runs the second step for the current record.
+// `step` processes the current record, which has already been collected.
 func (g *Guard) step() error {
 	n := g.task.Record
 	for _, s := range g.task.stages {
@@ -212,8 +212,8 @@ func (g *Guard) Begin() {
 	g.task.Runtime.Begin()
 }
 
-// Unit runs a unit until it succeeds, or until it is undone and set aside, in which case Unit returns the failure. The function
-// again, if not nil, is called before each retry.
+// Unit runs a unit until the unit succeeds or is undone and set aside. In the second case, Unit returns the failure. If `again` is
+// not nil, it is called before each retry.
 func (g *Guard) Unit(once Try, again func()) (*slot.RecordError, error) {
 	m := g.Mark()
 	failed, err := g.Retrying(once, func() {
@@ -249,7 +249,7 @@ func (g *Guard) Mark() *Mark {
 	return m
 }
 
-// UndoTo reverts all effects since a mark.
+// UndoTo reverts all effects since m was recorded.
 func (g *Guard) UndoTo(m *Mark) {
 	for i := len(g.undo) - 1; i >= m.undo; i-- {
 		g.undo[i]()
@@ -265,8 +265,7 @@ func (g *Guard) UndoTo(m *Mark) {
 // retryLogEvery bounds how often retries are logged.
 const retryLogEvery = 10 * time.Second
 
-// Retrying calls the function once repeatedly, until it succeeds or fails in a way that is not retried. It calls the function undo
-// before each pause.
+// Retrying calls `once` until the call succeeds or fails in a way that is not retried. Retrying calls `undo` before each pause.
 func (g *Guard) Retrying(once Try, undo func()) (*slot.RecordError, error) {
 	var pause time.Duration
 	var began time.Time
@@ -301,7 +300,7 @@ func (g *Guard) Retrying(once Try, undo func()) (*slot.RecordError, error) {
 	}
 }
 
-// end records err as the failure that ends the attempt, and returns err.
+// `end` records err as the failure that ends the attempt, and returns err.
 func (g *Guard) end(err error) error {
 	g.Fatal = err
 	return err
@@ -340,7 +339,7 @@ func (g *Guard) SetAside(failed *slot.RecordError) error {
 	return nil
 }
 
-// tell logs a failure, at most once per second.
+// `tell` logs a failure, at most once per second.
 func (g *Guard) tell(what string, failed *slot.RecordError) {
 	if time.Since(g.loggedAt) < time.Second {
 		g.silent++

@@ -18,8 +18,8 @@ type keyedStage[IN any] struct {
 
 	values  []IN
 	records []int
-	// The field keys holds the concatenated keys of the values, and the field ends holds the offset at which each key ends. In a
-	// co-partitioned job, the field groups holds their key groups.
+	// `keys` holds the concatenated keys of the values, and `ends` holds the offset at which each key ends. In a co-partitioned
+	// job, `groups` holds the key group of each key.
 	keys    []byte
 	ends    []int
 	groups  []uint32
@@ -33,8 +33,8 @@ type keyedStage[IN any] struct {
 // warmValues is the number of values whose entries are loaded into the CPU cache at a time.
 const warmValues = 64
 
-// WarmAhead loads the entries of the next values into the processor's cache together. Call it for each value i in order; the
-// parameter width is the number of entries per value.
+// WarmAhead loads the entries of the next values into the processor's cache together. Call it for each value i in order. `width` is
+// the number of entries per value.
 func WarmAhead(entries []workingcopy.Entry, i, width int) uint32 {
 	if i%warmValues != 0 {
 		return 0
@@ -58,7 +58,7 @@ func (k *keyedStage[IN]) find(dst []workingcopy.Entry, v IN) ([]workingcopy.Entr
 	return dst, nil
 }
 
-// collect runs the first step for a value at the head of a chain.
+// `collect` buffers a value at the head of a chain. This is the first of the two steps.
 func (k *keyedStage[IN]) collect(v IN) error {
 	k.values = append(k.values, v)
 	k.records = append(k.records, k.task.Record)
@@ -145,7 +145,7 @@ func (k *keyedStage[IN]) skip(record int) {
 
 func (k *keyedStage[IN]) rewind(record int) { k.next, _ = slices.BinarySearch(k.records, record) }
 
-// process runs the second step for the records in the index range [n, to).
+// `process` processes the collected records with indexes in [n, to).
 func (k *keyedStage[IN]) process(n, to int) (int, error) {
 	if k.Batch != nil && k.task.Guard == nil {
 		return to, k.processBatch()
@@ -214,7 +214,7 @@ func (k *keyedStage[IN]) reset() {
 	k.values, k.records, k.entries, k.next = k.values[:0], k.records[:0], k.entries[:0], 0
 }
 
-// direct runs both steps for a value at once.
+// `direct` collects and processes a value in one call.
 func (k *keyedStage[IN]) direct(v IN) error {
 	entries, err := k.find(make([]workingcopy.Entry, 0, len(k.op.Tables)), v)
 	if err != nil {
@@ -247,7 +247,7 @@ func (k *keyedStage[IN]) run(v IN, entries []workingcopy.Entry) error {
 	return err
 }
 
-// keyedInput returns the function that takes the values of a function on a keyed stream.
+// keyedInput returns the function that receives the input values of a keyed operator.
 func keyedInput[IN any](b *Builder, direct bool, op *Operator, by *Keying[IN], h Handler[IN]) func(IN) error {
 	if s := b.Task.Scheduler; s != nil {
 		return s.KeyedInput(b, op, h.Value).(func(IN) error)

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CountLate counts the current record as late, and reports the first late record to the user. The parameter to names the side
-// output that gets the record, or is empty if the record is dropped.
+// CountLate counts the current record as late, and reports the first late record to the user. `to` names the side output that gets
+// the record, or is empty if the record is dropped.
 func (op *Operator) CountLate(to string) {
 	count, fate := countLate, "It is left out"
 	if to != "" {
@@ -42,7 +42,7 @@ func revisionRemedy(op *Operator, label *slot.Label) string {
 	return "If it has passed a keyed function, an asynchronous call or a topic, put final() before that"
 }
 
-// Late is like CountLate, and also samples the record. v is its value, which would have gone into the named state.
+// Late is like CountLate, and also samples the record. v is the record's value, which would have gone into the named state.
 func Late[T any](op *Operator, to, state string, v T) {
 	op.CountLate(to)
 	op.Runtime.Probe().Samples.Dropped(holdfastv1.SampleKind_SAMPLE_KIND_LATE, op.UID, func() probe.Record {

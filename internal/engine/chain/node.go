@@ -22,7 +22,7 @@ type Node struct {
 
 	// States are the states of an operator that runs elsewhere.
 	States []*holdfastv1.StateDescriptor
-	// Plan opens a copy of the operator's function to learn its states. It is nil if there is no function.
+	// Plan opens a copy of the operator's function to learn its states. Plan is nil if there is no function.
 	Plan func(op *Operator) error
 	// Attached is set if the operator runs here for another program's job.
 	Attached bool
@@ -47,9 +47,9 @@ type Node struct {
 	// Opaque is set for a function without keys that does not pass on withdrawals, because it has state or is asynchronous.
 	Opaque bool
 
-	// sides are the side outputs that have been requested, by ID.
+	// `sides` holds the side outputs that have been requested, by ID.
 	sides map[string]any
-	// lag holds the value for slot.Timed.Lag, once the job is planned.
+	// `lag` holds the value for slot.Timed.Lag. It is set when the job is planned.
 	lag int64
 	// deadLetters are the sinks for records that fail in the chain which starts with this operator.
 	deadLetters map[letterRoute]*Node
@@ -57,7 +57,7 @@ type Node struct {
 
 // BuiltIn describes a window, a join or another operator that the engine itself implements.
 type BuiltIn struct {
-	// Definition tells the nodes about a window or a join. It is nil for other operators.
+	// Definition describes a window or a join to the nodes. It is nil for other operators.
 	Definition *holdfastv1.OperatorDefinition
 	// Combining is set for a window.
 	Combining *Combining
@@ -73,7 +73,7 @@ func (n *Node) Definition() *holdfastv1.OperatorDefinition {
 	return n.BuiltIn.Definition
 }
 
-// combining returns how senders may combine the values for a window, and nil for any other operator.
+// `combining` returns how senders may combine a window's input values. It returns nil for any other operator.
 func (n *Node) combining() *Combining {
 	if n.BuiltIn == nil {
 		return nil
@@ -83,7 +83,7 @@ func (n *Node) combining() *Combining {
 
 func (n *Node) finalizes() bool { return n.BuiltIn != nil && n.BuiltIn.Finalizes }
 
-// apart reports whether the program wants the operator to begin a chain.
+// `apart` reports whether the program wants the operator to begin a chain.
 func (n *Node) apart() bool {
 	return n.StartsChain || !n.takesLetters() && slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.From.endsChain })
 }
@@ -98,7 +98,7 @@ func (n *Node) Keyed() bool {
 	return false
 }
 
-// AddBefore adds the uids of the operator and of all upstream operators to a set.
+// AddBefore adds the uids of the operator and of all upstream operators to the set `to`.
 func (n *Node) AddBefore(to map[string]bool) {
 	if to[n.UID] {
 		return

@@ -40,8 +40,8 @@ const UnreadableMark = 0xff
 type NodeSource struct {
 	node *Node
 	row  reflect.Type
-	// The flag listed is set if each value arrives in a list together with its headers. The flag rows is set if the node decodes
-	// the values into rows.
+	// `listed` is set if each value arrives in a list together with its headers. `rows` is set if the node decodes the values into
+	// rows.
 	listed, rows bool
 	// assign deserializes a record and calls the source's timestamp assigner.
 	assign func(source.Record) (int64, error)
@@ -59,7 +59,7 @@ func newNodeSource(n *Node, row reflect.Type) *NodeSource {
 	return s
 }
 
-// HasTimeColumn reports whether a step is a source that reads event time from a column, which gives its job event time.
+// HasTimeColumn reports whether a step is a source that reads event time from a column. A job with such a source uses event time.
 func HasTimeColumn(s *simplev1.Step) bool {
 	return s.GetConnectorSource().GetProperties()[EventTimeProperty] != "" || s.GetKafkaSource().GetProperties()[EventTimeProperty] != ""
 }
@@ -74,7 +74,7 @@ func (s *NodeSource) Step() *simplev1.Step {
 	case connectorForNodes:
 		c := src.ForNodes(s.row)
 		if s.node.Source.Watermarks != nil {
-			c.Watermarks = &simplev1.Watermarks{} // the job's specification has the strategy
+			c.Watermarks = &simplev1.Watermarks{} // the job's specification holds the strategy
 		}
 		return &simplev1.Step{Uid: s.node.UID, Kind: &simplev1.Step_ConnectorSource{ConnectorSource: c}}
 	}
@@ -87,8 +87,8 @@ func (s *NodeSource) ReadableHere() bool {
 	return !s.rows && !slices.ContainsFunc(values, func(v string) bool { return strings.HasPrefix(v, "${") })
 }
 
-// Timestamp returns the timestamp that the program assigns to a record from the node. ok is false if user code fails, which it will
-// do again when the record reaches its subtask.
+// Timestamp returns the timestamp that the program assigns to a record from the node. ok is false if user code fails. The code will
+// then fail again when the record reaches its subtask.
 func (s *NodeSource) Timestamp(r source.Record) (ms int64, ok bool) {
 	defer func() { _ = recover() }()
 	err := s.unpack(&r)
@@ -99,7 +99,7 @@ func (s *NodeSource) Timestamp(r source.Record) (ms int64, ok bool) {
 }
 
 // fromNodes adds the operator that receives and deserializes the records of a source on the nodes. The program's settings for the
-// stream apply to the source, and this operator follows them.
+// stream apply to the source, and this operator inherits them.
 func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T, error)) *Stream[T] {
 	n := env.Add(&Node{UID: src.UID + "-records", Name: "Records: " + src.UID, StartsChain: true, Ends: true, Single: true})
 	s, remote := StreamOf[T](env, n), src.Source.OnNodes
@@ -135,7 +135,7 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 	return s
 }
 
-// unpack converts a record from the form in which the node sent it to the source's original record. If it returns a
+// unpack converts a record from the form in which the node sent it to the source's original record. If `unpack` returns a
 // *source.UnreadableError, the record's value is the input that the node could not read.
 func (s *NodeSource) unpack(r *source.Record) (err error) {
 	var headers []source.Header

@@ -27,13 +27,14 @@ type Operator struct {
 	// Restored returns the initial content of an operator state. It is nil while the job is planned.
 	Restored func(uid, state string) []byte
 	Tables   []*workingcopy.Table
-	// Current holds the current key's entry in each state. It is nil between records.
+	// Current holds the current key's entry in each state. Current is nil between records.
 	Current []workingcopy.Entry
 	// Key is the encoded current key, if Timed is set.
 	Key []byte
 	// Ahead lists the map entries that records will need, so that they can be prefetched.
 	Ahead []Ahead
-	// sides are the side outputs that the function has opened, and sideError is the failure of an operator after one of them.
+	// `sides` lists the side outputs that the function has opened. sideError holds the failure of an operator downstream of one of
+	// them.
 	sides     []sideOutput
 	sideError error
 	// Timed is set if the function has asked for its TimerService, and Fires is set if the function has OnTimer.
@@ -44,20 +45,20 @@ type Operator struct {
 	Waiting Waiting
 	// BuiltIn is set for a window or a join, and WaitsForTable for a plain table join.
 	BuiltIn, WaitsForTable bool
-	// Task is nil while the job is planned. The field counts is the index of the operator's first count among the task's counts.
+	// Task is nil while the job is planned. `counts` is the index of the operator's first count among the task's counts.
 	Task   *Task
 	Node   *Node
 	counts int
 	// Values is set for a window or a join of the simple mode.
 	Values OpaqueValues
-	// guard is nil if failed records are never undone.
+	// `guard` is nil if failed records are never undone.
 	guard *Guard
 }
 
 // Count increments one of the operator's counts.
 func (op *Operator) Count(of Count) { op.Task.Counts.values[op.counts+int(of)]++ }
 
-// Undo registers a function that reverts a change of operator state if the current unit fails.
+// Undo registers `change`, which is called to revert a change to operator state if the current unit fails.
 func (op *Operator) Undo(change func()) {
 	if op.guard != nil {
 		op.guard.undo = append(op.guard.undo, change)
@@ -105,7 +106,7 @@ func (op *Operator) Attempt() uint64 {
 	return op.Runtime.Attempt()
 }
 
-// Open opens a function, after which it can declare no more states.
+// Open opens fn. Afterwards, fn cannot declare any more states.
 func (op *Operator) Open(fn any) error {
 	defer func() { op.Opened = true }()
 	return op.OpenFunction(fn)
@@ -131,7 +132,7 @@ func Copy[F any](fn F) F {
 	return c.Interface().(F)
 }
 
-// OpenFunction calls the Open method of a function of the engine or of the program, if it has one.
+// OpenFunction calls the Open method of fn, if there is one. fn may belong to the engine or to the program.
 func (op *Operator) OpenFunction(fn any) error {
 	if own, ok := fn.(interface{ Open(*Operator) error }); ok {
 		return own.Open(op)
@@ -146,6 +147,6 @@ func (op *Operator) OpenFunction(fn any) error {
 type OpaqueValues interface {
 	// Codec returns the statecodec.Codec for the values in a state.
 	Codec(state string) any
-	// InLetter returns a value of a state as a dead letter shows it.
+	// InLetter converts a state value to the form shown in a dead letter.
 	InLetter(state string, v any) any
 }

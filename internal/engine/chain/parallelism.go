@@ -12,7 +12,7 @@ import (
 // MaxParallelism is the highest parallelism that nodes accept, as in Flink.
 const MaxParallelism = 1 << 15
 
-// CheckRange returns an error unless n is within the given bounds, inclusive. The parameter what names the number in the message.
+// CheckRange returns an error unless n is within the given bounds, inclusive. `what` names the number in the message.
 func CheckRange(what string, n, least, most int) error {
 	switch {
 	case n < least:
@@ -66,7 +66,7 @@ func (g *Graph) parallelismBehind(n *Node) int {
 	return g.Parallelism
 }
 
-// SetNumber checks the parallelism or the max parallelism of an operator, and calls the function set to store it.
+// SetNumber checks the parallelism or the max parallelism of an operator, and calls `set` to store the value.
 func (g *Graph) SetNumber(n *Node, what string, value int, set func(*Node)) {
 	if n == nil {
 		g.Problem(errors.New("the " + what + " applies to one operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or after the next function"))
@@ -88,8 +88,8 @@ func (g *Graph) HasExchange() bool {
 	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return len(n.Inputs) > 0 && heads[n] == n })
 }
 
-// checkCrossing refuses types that cannot be encoded for an edge which they may have to cross. The nodes decide the chains
-// (docs/exchange.md); this only predicts them, to fail early.
+// checkCrossing rejects types that may have to cross an edge between subtasks but cannot be encoded. The nodes decide the chains
+// (docs/exchange.md). checkCrossing only predicts the chains, in order to fail early.
 func (g *Graph) checkCrossing() error {
 	heads, errs := g.heads(g.isParallel), []error(nil)
 	for _, n := range g.Nodes {
@@ -107,8 +107,8 @@ func (g *Graph) checkCrossing() error {
 	return errors.Join(errs...)
 }
 
-// heads maps each operator to the first operator of its chain. The function apart reports whether an operator with keyed input has
-// several subtasks, and therefore starts a chain.
+// `heads` maps each operator to the first operator of its chain. The function `apart` reports whether an operator with keyed input
+// has several subtasks, and therefore starts a chain.
 func (g *Graph) heads(apart func(*Node) bool) map[*Node]*Node {
 	heads := map[*Node]*Node{}
 	for _, n := range g.Nodes {

@@ -17,17 +17,16 @@ type Placement struct {
 	// several topics, or if the producers use a custom partitioner.
 	hashes     []source.KeyHash
 	partitions uint32
-	// The field by is the hash function that the producers use, once that is certain. Until then, the following fields collect
-	// evidence.
+	// `by` is the hash function that the producers use, once that is certain. Until then, the following fields collect evidence.
 	by *source.KeyHash
-	// The field chance is the probability that a custom partitioner would put all keys seen so far into the same partitions as one
-	// of the hashes. The field only holds, for each hash, a key whose partition no other hash explains.
+	// `chance` is the probability that a custom partitioner would put all keys seen so far into the same partitions as one of the
+	// hashes. For each hash, `only` holds a key whose partition no other hash explains.
 	chance float64
 	seen   map[string]bool
 	only   []string
 }
 
-// The constant impossible is a probability that is small enough to ignore.
+// The constant `impossible` is a probability that is small enough to ignore.
 const impossible = 1e-6
 
 // NewPlacement returns a Placement, or nil if there is nothing to check.
@@ -67,7 +66,7 @@ func (p *Placement) compare(r source.Record) error {
 		r.Key, r.Partition, r.Topic, p.by.Name, at)
 }
 
-// learn finds out which hash places the keys.
+// `learn` finds out which hash function assigns the keys to partitions.
 func (p *Placement) learn(r source.Record) error {
 	if p.seen[string(r.Key)] {
 		return nil
@@ -93,7 +92,7 @@ func (p *Placement) learn(r source.Record) error {
 	return p.settle(r.Topic)
 }
 
-// settle decides which hash places the keys. It is called once a coincidence has been ruled out.
+// `settle` decides which hash function assigns the keys to partitions. It is called once a coincidence has been ruled out.
 func (p *Placement) settle(topic string) error {
 	first := -1
 	for i, key := range p.only {
@@ -117,7 +116,7 @@ func (p *Placement) spread(format string, args ...any) error {
 		slot.ErrKeySpread, fmt.Sprintf(format, args...))
 }
 
-// shown formats a key for a message. It prefers the record's own key to the encoded key.
+// `shown` formats a key for a message. It prefers the record's own key to the encoded key.
 func shown(record, encoded []byte) string {
 	if len(record) > 0 {
 		return fmt.Sprintf("%q", record)

@@ -37,7 +37,8 @@ func Skip() ErrorAction {
 	return ErrorAction{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP}
 }
 
-// DeadLetter returns the action that writes a failed record to a sink or, if the sink is nil, to a topic on the source's cluster.
+// DeadLetter returns the action that writes a failed record to the sink `to` or, if `to` is nil, to the given topic on the source's
+// cluster.
 func DeadLetter(to sink.Sink, topic string) ErrorAction {
 	return ErrorAction{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER, sink: to, topic: topic}
 }
@@ -52,7 +53,7 @@ func (a ErrorAction) WithTimeout(timeout time.Duration) ErrorAction {
 	return a.changeRetry(func(r *retryPolicy) { r.timeout = timeout })
 }
 
-// The method If limits retries to the errors for which the function transient returns true.
+// `If` limits retries to the errors for which `transient` returns true.
 func (a ErrorAction) If(transient func(error) bool) ErrorAction {
 	return a.changeRetry(func(r *retryPolicy) { r.applies = transient })
 }
@@ -117,7 +118,7 @@ func (g *Graph) RecordErrorAction() ErrorAction {
 	return ErrorAction{}
 }
 
-// policies are the actions of a job and of its operators.
+// `policies` holds the error actions of a job and its operators.
 type policies struct {
 	job ErrorAction
 	own map[string]ErrorAction
@@ -134,14 +135,14 @@ func (g *Graph) policiesOf(spec *holdfastv1.JobSpec) policies {
 	return p
 }
 
-// tolerate reports whether the chain that begins with head may continue after a record has failed.
+// `tolerate` reports whether the chain that begins with `head` may continue after a record has failed.
 func (p policies) tolerate(head *Node) bool {
 	// A chain that begins with a sink has nowhere to put dead letters, and a record that fails there must not be lost.
 	return !p.job.fails() && (!p.job.writesLetters() || len(head.deadLetters) > 0) || len(p.own) > 0
 }
 
-// The method of returns the action for a failure in the code of an operator. The result owner is the operator's uid if the operator
-// has its own action, and is empty if the job's action applies.
+// `of` returns the action for a failure in the code of an operator. The result `owner` is the operator's uid if the operator has
+// its own action, and is empty if the job's action applies.
 func (p policies) of(uid string, err error) (a ErrorAction, owner string) {
 	if own, ok := p.own[uid]; ok && own.retry.covers(err) {
 		return own, uid
@@ -152,7 +153,7 @@ func (p policies) of(uid string, err error) (a ErrorAction, owner string) {
 	return ErrorAction{}, ""
 }
 
-// covers reports whether an action with this policy applies to an error. Actions that do not retry apply to all.
+// `covers` reports whether an action with this policy applies to err. Actions that do not retry apply to every error.
 func (r *retryPolicy) covers(err error) bool {
 	if r == nil {
 		return true
@@ -163,7 +164,7 @@ func (r *retryPolicy) covers(err error) bool {
 	return r.applies == nil || r.applies(err)
 }
 
-// Failure is an exception that the code of a program in the simple mode has thrown.
+// Failure is an exception thrown by user code in the simple mode.
 type Failure struct {
 	// Row is the index of the failed row in the batch of the call.
 	Row                       int

@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// PrintTo adds a sink that writes each value as a line. The writer gets whole lines, at most one Write
-// for each batch of records.
+// PrintTo adds a sink that writes each value as a line. w receives whole lines, with at most one Write for each batch of records.
 func (s *Stream[T]) PrintTo(w io.Writer) {
 	if IsNilValue(w) {
 		s.Graph.Problem(errors.New("PrintTo needs a writer"))
@@ -25,7 +24,7 @@ func (s *Stream[T]) PrintTo(w io.Writer) {
 	})
 }
 
-// writer shares one writer between all sinks that write to it.
+// `writer` wraps w so that all sinks that write to w can share it.
 func (g *Graph) writer(w io.Writer) io.Writer {
 	if IsNilValue(w) {
 		return io.Discard

@@ -13,7 +13,7 @@ import (
 // mostLag caps the sum of the allowed lateness of several operators, in ms.
 const mostLag = 1 << 60
 
-// closesByEventTime reports whether the operator is a window or a window join of event time.
+// closesByEventTime reports whether the operator is an event-time window or window join.
 func (n *Node) closesByEventTime() bool {
 	w := n.Definition().GetWindows()
 	return w != nil && w.GetCount() == 0 && !w.GetProcessingTime()
@@ -44,7 +44,8 @@ func (n *Node) HasProvisionalInput() bool {
 	return slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.provisional })
 }
 
-// emitsProvisional reports whether an output of the operator can have provisional values. Its inputs must have been planned.
+// emitsProvisional reports whether an output of the operator can have provisional values. The operator's inputs must have been
+// planned.
 func (n *Node) emitsProvisional(side bool) bool {
 	switch {
 	case side && n.Definition() != nil: // late records
@@ -73,7 +74,8 @@ func (op *Operator) Stamps() bool {
 	})
 }
 
-// KnowsWithdrawals reports whether the program's client supports withdrawals. If not, its operators must declare no state for them.
+// KnowsWithdrawals reports whether the program's client supports withdrawals. If not, the program's operators must declare no state
+// for withdrawals.
 func (op *Operator) KnowsWithdrawals() bool { return op.graph.Withdrawals }
 
 // MayBeProvisional reports whether the values of a stream can be provisional. Before the job is planned, it assumes that every
@@ -92,8 +94,8 @@ func (g *Graph) markProvisional(n *Node) {
 	}
 }
 
-// planWithdrawals notes which inputs of an operator are provisional, and how far its data time lags. The inputs must have been
-// planned.
+// planWithdrawals notes which inputs of an operator are provisional, and how far the operator's data time lags. The inputs must
+// have been planned.
 func (g *Graph) planWithdrawals(n *Node) {
 	if !g.Withdrawals {
 		return
@@ -138,8 +140,8 @@ func (g *Graph) ownLag(n *Node) int64 {
 // OwnLag returns how long the operator may still change a result after data time has passed that result, in ms.
 func (op *Operator) OwnLag() int64 { return op.graph.ownLag(op.Node) }
 
-// routeWithdrawals finds the edges whose stamps a later operator needs. Windows by count and by the clock need stamps to tell a new
-// result from a revision that has passed a keyed function.
+// routeWithdrawals finds the edges whose stamps a later operator needs. Count windows and processing-time windows need stamps to
+// tell a new result from a revision that has passed a keyed function.
 func (g *Graph) routeWithdrawals() {
 	needed := map[*Node]bool{}
 	for _, n := range slices.Backward(g.Nodes) {

@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// GetSideOutput returns the side output of an operator: s is its main output, and its function has opened the side output with OpenSideOutput.
+// GetSideOutput returns a side output of the operator whose main output is s. The operator's function must open the side output
+// with OpenSideOutput.
 func GetSideOutput[T, OUT any](s *Stream[OUT], id string) *Stream[T] {
 	n := s.Node
 	if n == nil {
@@ -27,7 +28,7 @@ func GetSideOutput[T, OUT any](s *Stream[OUT], id string) *Stream[T] {
 	return side
 }
 
-// OpenSideOutput returns the collector of a side output. A function calls it while it is opened.
+// OpenSideOutput returns the collector of a side output. Call it while the operator's function is being opened.
 func OpenSideOutput[T any](op *Operator, id string) (*SideCollector[T], error) {
 	switch {
 	case op.Opened:
@@ -54,7 +55,7 @@ func OpenSideOutput[T any](op *Operator, id string) (*SideCollector[T], error) {
 	return c, nil
 }
 
-// sideOutput is a side output that a function has opened. Its function connect builds the operators after it.
+// sideOutput is a side output that a function has opened. The `connect` field builds the downstream operators.
 type sideOutput struct {
 	id      string
 	connect func(b *Builder, stream any, direct bool, here Place) error
@@ -85,7 +86,7 @@ func (b *Builder) connectSides(op *Operator, n *Node, direct bool, here Place) e
 	return nil
 }
 
-// withSides wraps a call so that it also returns the failure of an operator after a side output.
+// withSides wraps `call` so that the wrapper also returns the failure of an operator downstream of a side output.
 func withSides[T any](op *Operator, call func(T) error) func(T) error {
 	if len(op.sides) == 0 || call == nil {
 		return call

@@ -17,11 +17,11 @@ import (
 type Sink struct {
 	// Connector is nil for a sink that prints, or that is a function of the program.
 	Connector sink.Sink
-	// Spec describes Connector to the nodes, once the job is planned.
+	// Spec describes Connector to the nodes. It is set when the job is planned.
 	Spec *holdfastv1.SinkSpec
 	// Deliver is set for a sink in the program that receives committed output. It handles one batch and returns the reply.
 	Deliver func(context.Context, *simplev1.DeliverResponse) *simplev1.DeliverRequest
-	// takesLetters is set for a sink of its chain's dead letters.
+	// takesLetters is set if the sink receives its chain's dead letters.
 	takesLetters bool
 }
 
@@ -61,8 +61,8 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 	})
 }
 
-// Serialized adds an operator that serializes values for the sink with the given uid, each into a sink.Batch of its own. Its
-// failures are attributed to the sink.
+// Serialized adds an operator that serializes values for the sink with the given uid, each into a sink.Batch of its own. The
+// operator's failures are attributed to the sink.
 func Serialized[T any](s *Stream[T], sinkUID string, serialize func(T, *sink.Record) error) *Stream[[]byte] {
 	n := s.Graph.Add(&Node{UID: sinkUID + "-rows", Name: "Serialize: " + sinkUID, Ends: true})
 	out := StreamOf[[]byte](s.Graph, n)
@@ -104,10 +104,10 @@ func (b *Builder) OpenSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) 
 // kafkaMostAhead is how far the timestamp of a Kafka record may be ahead of the clock. By default a broker refuses more than an hour.
 const kafkaMostAhead = 50 * time.Minute
 
-// KafkaTimes replaces a timestamp that a broker would reject with the time of writing.
+// KafkaTimes replaces timestamps that a broker would reject. It substitutes the time of writing.
 type KafkaTimes struct {
 	out RecordOutput
-	// latest is a timestamp that is known to be allowed, so that the clock is rarely read.
+	// `latest` is a timestamp that is known to be allowed, so that the clock is rarely read.
 	latest int64
 }
 
@@ -141,7 +141,7 @@ func (b *Builder) openOutput(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec
 	return batched{out}, nil
 }
 
-// openWriter opens the writer of a sink for this attempt and closes it at its end.
+// openWriter opens the writer of a sink for this attempt, and closes the writer when the attempt ends.
 func (b *Builder) openWriter(uid string, sk sink.Sink, properties map[string]string) (sink.Writer, error) {
 	w, err := sk.Open(context.Background(), sink.OpenOptions{Logger: b.log.With("operator", uid), Notify: b.Runtime.Notify, Properties: properties})
 	if err != nil {
@@ -172,7 +172,7 @@ type batchWriter struct{ w sink.Writer }
 // Write implements io.Writer. p is a batch of records.
 func (b batchWriter) Write(p []byte) (int, error) { return len(p), b.w.Write(p) }
 
-// batched appends records to the batch that goes to a sink's writer.
+// `batched` appends records to the batch that goes to a sink's writer.
 type batched struct{ out *slot.Output }
 
 // Put implements RecordOutput.
@@ -181,17 +181,18 @@ func (b batched) Put(r *sink.Record) error {
 	return nil
 }
 
-// serializing converts each value into a sink record.
+// `serializing` converts each value into a sink record.
 type serializing[T any] struct {
 	here      Place
 	tap       *probe.Tap
 	out       RecordOutput
 	serialize func(T, *sink.Record) error
-	// time returns the current value's timestamp, which its record keeps. If it is nil, the record gets the time of writing.
+	// `time` returns the current value's timestamp, which becomes the record's timestamp. If `time` is nil, the record gets the
+	// time of writing.
 	time func() int64
 	// anyTime is set if the sink takes times before 1970, which Kafka does not.
 	anyTime bool
-	// upserts is nil unless the sink takes withdrawals.
+	// `upserts` is nil unless the sink accepts withdrawals.
 	upserts *upsertStamps
 	record  sink.Record
 	room    []byte // buffer for the next record's value

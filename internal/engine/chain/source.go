@@ -23,7 +23,7 @@ type Source struct {
 	Watermarks *holdfastv1.WatermarkStrategy
 	// Assigns is the operator after which values get their timestamps, or nil.
 	Assigns *Node
-	// FollowsSink is the uid of the sink of this job that writes the topic which the source reads, or empty.
+	// FollowsSink is the uid of the sink in this job that writes the source's topic. It is empty if there is no such sink.
 	FollowsSink string
 	// IsTable is set for the source of a table, which sends no watermark until it has been read to its end.
 	IsTable bool

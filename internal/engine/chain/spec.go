@@ -124,7 +124,8 @@ func (g *Graph) Describe(jobName string) (operators []*holdfastv1.Operator, _ er
 	return operators, nil
 }
 
-// Planning returns an operator that runs no records. A function is opened with it to learn which states the function declares.
+// Planning returns an Operator that processes no records. Opening a function with this Operator reveals which states the function
+// declares.
 func (g *Graph) Planning(jobName, uid string, keyed bool) *Operator {
 	return &Operator{graph: g, jobName: jobName, UID: uid, Node: &Node{UID: uid}, Keyed: keyed, Log: g.Log.With("operator", uid)}
 }

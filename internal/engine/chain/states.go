@@ -16,7 +16,7 @@ var (
 	errStateName = errors.New("a state needs a name")
 )
 
-// Entry returns the current key's entry in a state. Its value may not have been fetched.
+// Entry returns the current key's entry in a state. The entry's value may not have been fetched.
 func (op *Operator) Entry(index int) (workingcopy.Entry, error) {
 	if op.Runtime == nil || op.Current == nil {
 		return workingcopy.Entry{}, errNoRecord
@@ -47,7 +47,7 @@ func (op *Operator) Use(key []byte) error {
 	return nil
 }
 
-// Declare adds a keyed state and returns its index. rules is nil for plain values.
+// Declare adds a keyed state and returns its index. `rules` is nil for plain values.
 func (op *Operator) Declare(d *holdfastv1.StateDescriptor, rules *workingcopy.Rules) (int, error) {
 	switch {
 	case !op.Keyed:
@@ -94,7 +94,7 @@ func (op *Operator) Growing(index int) (workingcopy.Entry, error) {
 	return op.Entry(index)
 }
 
-// StateError adds the name of a state and the failed action to an error. It returns nil for nil.
+// StateError adds the name of a state and the failed action to an error. It returns nil if err is nil.
 func (op *Operator) StateError(index int, what string, err error) error {
 	if err == nil {
 		return nil
@@ -102,7 +102,7 @@ func (op *Operator) StateError(index int, what string, err error) error {
 	return fmt.Errorf("state %q: %s: %w", op.States[index].GetName(), what, err)
 }
 
-// DeclareOperatorState adds an operator state and returns its restored content. The function content is called for each snapshot.
+// DeclareOperatorState adds an operator state and returns its restored content. The function `content` is called for each snapshot.
 func (op *Operator) DeclareOperatorState(d *holdfastv1.OperatorStateDescriptor, content func() []byte) ([]byte, error) {
 	switch {
 	case d.Name == "":
@@ -143,7 +143,7 @@ func (op *Operator) Usable() error {
 	return op.Runtime.Err()
 }
 
-// stateful reports whether a checkpoint needs anything from a function besides its keyed state.
+// `stateful` reports whether a checkpoint needs anything from a function besides its keyed state.
 func (op *Operator) stateful(fn any) bool {
 	_, hook := fn.(checkpointed)
 	return hook || len(op.operatorStates) > 0

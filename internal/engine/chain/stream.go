@@ -67,7 +67,7 @@ func (s *KeyedStream[K, T]) DataStream() *Stream[T] { return s.Base }
 // Keying implements Input.
 func (s *KeyedStream[K, T]) Keying() *Keying[T] { return s.By }
 
-// KeyBy gives each value of a stream the key that selector returns.
+// KeyBy gives each value of a stream the key that `selector` returns.
 func KeyBy[K, T any](s *Stream[T], selector func(T) K, p holdfastv1.Partitioning) *KeyedStream[K, T] {
 	if selector == nil {
 		s.Graph.Problem(errors.New("KeyBy needs a function"))
@@ -112,12 +112,12 @@ func (s *Stream[T]) Returns(serializer Serializer[T]) *Stream[T] {
 	return s
 }
 
-// SetParallelism sets the number of subtasks of the operator that makes the stream.
+// SetParallelism sets the number of subtasks of the operator that produces the stream.
 func (s *Stream[T]) SetParallelism(n int) {
 	s.Graph.SetNumber(s.Node, "parallelism", n, func(o *Node) { o.Parallelism = n })
 }
 
-// SetMaxParallelism sets the number of key groups of the operator that makes the stream.
+// SetMaxParallelism sets the number of key groups of the operator that produces the stream.
 func (s *Stream[T]) SetMaxParallelism(n int) {
 	s.Graph.SetNumber(s.Node, "max parallelism", n, func(o *Node) { o.MaxParallel = n })
 }
@@ -139,7 +139,7 @@ func Union[T any](first *Stream[T], more ...*Stream[T]) *Stream[T] {
 	return u
 }
 
-// Partitioned returns the stream with another partitioning. If partition is not nil, it picks the subtask for each value.
+// Partitioned returns the stream with another partitioning. If `partition` is not nil, it picks the subtask for each value.
 func Partitioned[T any](s *Stream[T], by holdfastv1.Partitioning, partition func(T, int) int) *Stream[T] {
 	p := &Stream[T]{Graph: s.Graph}
 	for _, of := range s.Parts {
@@ -148,7 +148,7 @@ func Partitioned[T any](s *Stream[T], by holdfastv1.Partitioning, partition func
 	return p
 }
 
-// Out returns the output of the operator that makes the stream. The stream must not be a union.
+// Out returns the output of the operator that produces the stream. The stream must not be a union.
 func (s *Stream[T]) Out() *Output[T] { return s.Parts[0].out }
 
 // StartNewChain makes the operator of the stream start a chain.

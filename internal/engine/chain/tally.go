@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 )
 
-// tally counts records, and those that failed, to tell bad records from an outage.
+// A `tally` counts all records and failed records, in order to distinguish bad records from an outage.
 type tally struct {
 	records, failures uint64
 	row               uint32
@@ -26,7 +26,7 @@ const (
 	judgedFrom = 100
 )
 
-// look samples the counts. It must be called regularly, even while nothing fails, because the window also counts the records that
+// `look` samples the counts. It must be called regularly, even while nothing fails, because the window also counts the records that
 // succeeded before a failure.
 func (t *tally) look(now time.Time) {
 	for len(t.samples) > 0 && now.Sub(t.samples[0].at) > failureWindow {
@@ -39,7 +39,7 @@ func (t *tally) look(now time.Time) {
 
 func (t *tally) Passed() { t.records, t.row = t.records+1, 0 }
 
-// failed counts a failure. If there are now too many, it describes the limit that was exceeded.
+// `failed` counts a failure. If there are now too many failures, it describes the limit that was exceeded.
 func (t *tally) failed(now time.Time, bounds config.RecordErrors) (what, key string) {
 	t.look(now)
 	t.records, t.failures, t.row = t.records+1, t.failures+1, t.row+1

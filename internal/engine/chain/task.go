@@ -13,23 +13,23 @@ import (
 type Task struct {
 	Runtime *slot.Runtime
 	head    func(*slot.Run) (int, error)
-	// Run holds the current records. Collected counts the records at its start that have passed the first step, and Record is the
-	// index of the one being processed.
+	// Run holds the current records. Collected is the number of records at the start of Run that have been collected. Record is the
+	// index of the record being processed.
 	Run       *slot.Run
 	Collected int
 	Record    int
-	// operators are the uids of the chain, starting with its head. At is the index of the operator whose code is running.
+	// `operators` lists the uids of the chain's operators, starting with the head. At is the index of the operator whose code is
+	// running.
 	operators []string
 	At        int
-	// looking is set while the keys of the run's values are computed.
+	// `looking` is set while the keys of the run's values are computed.
 	looking bool
 	stages  []stage
 	// Guard is nil if any failed record ends the attempt.
 	Guard *Guard
 	// Scheduler is nil for a Go program.
 	Scheduler Scheduler
-	// The flag whole is set if a stage processes a whole run at once. The flag together is set while that stage is processing
-	// several records.
+	// `whole` is set if a stage processes a whole run at once. `together` is set while that stage is processing several records.
 	whole    bool
 	together bool
 	// Firing is the timer that is firing, or nil while a record is processed.
@@ -37,9 +37,9 @@ type Task struct {
 	// Revision is the *window.Revision that is being emitted, or nil.
 	Revision any
 	Counts   Counts
-	// combined has the combined part of each record of the run. It may be shorter than the run.
+	// `combined` holds the combined part of each record in the run. The slice may be shorter than the run.
 	combined []Combined
-	// withdrawals passes withdrawals through the chain.
+	// `withdrawals` routes withdrawals through the chain.
 	withdrawals withdrawalRoutes
 	// OutputAt may override the timestamp and the label of emitted values.
 	OutputAt  OutputTime
@@ -48,21 +48,21 @@ type Task struct {
 	Snapshots []func(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
 }
 
-// stage is the first operator with side effects on a path through the chain. The first step of a record (collecting) ends at a
-// stage, and the second step (processing) begins there.
+// A `stage` is the first operator with side effects on a path through the chain. Each record is handled in two steps. The first
+// step (collecting) ends at a stage, and the second step (processing) begins there.
 type stage interface {
-	// lookUp finds the state entries, after all records of a run have passed the first step.
+	// lookUp finds the state entries, once all records of a run have been collected.
 	lookUp() error
-	// process runs the second step for the records in [from, to), and returns the index of the next record. It may stop early if
+	// `process` processes the collected records in [from, to), and returns the index of the next record. It may stop early if
 	// slot.Runtime.MayGoOn returns false.
 	process(from, to int) (int, error)
 	reset()
-	// fault finds the record whose key lookUp cannot compute. The result why is the cause, or nil if there is no such record.
+	// `fault` finds the record whose key lookUp cannot compute. The result `why` is the cause, or nil if there is no such record.
 	fault() (record int, operator string, why error)
-	// drop forgets failed records before lookUp, and skip forgets the rest of one record during processing.
+	// `drop` discards failed records before lookUp. `skip` discards the remaining values of one record during processing.
 	drop(failed func(record int) bool)
 	skip(record int)
-	// rewind prepares the stage to repeat the second step of a record.
+	// `rewind` prepares the stage to process the given record again.
 	rewind(record int)
 }
 
@@ -92,7 +92,7 @@ func (t *Task) Timestamp() int64 {
 	return t.Run.TimestampMillis(t.Record)
 }
 
-// origin returns where the current record comes from. The output of a function that processes a whole run at once has no single
+// `origin` returns where the current record comes from. The output of a function that processes a whole run at once has no single
 // origin.
 func (t *Task) origin() slot.Origin {
 	if label := t.Label(); label != nil || t.together || t.Firing != nil {
@@ -101,7 +101,7 @@ func (t *Task) origin() slot.Origin {
 	return t.Run.Origin(t.Record)
 }
 
-// Label returns the label of the current value, or nil if the value follows from no provisional or revised result.
+// Label returns the label of the current value, or nil if the value does not derive from a provisional or revised result.
 func (t *Task) Label() *slot.Label {
 	switch label := t.OutputAt.Label; {
 	case label == nil && t.Firing == nil:
@@ -163,8 +163,8 @@ type Place struct {
 	at   int
 }
 
-// Enter notes that the operator's code runs next. Call it before each call of that code, and whenever a downstream call returns to
-// it.
+// Enter records that the operator's code runs next. Call Enter before each call to that code, and whenever a downstream call
+// returns to that code.
 func (p Place) Enter() { p.Task.At = p.at }
 
 // Process implements slot.Task.

@@ -10,20 +10,20 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Timer is a timer that fires.
+// Timer describes a timer that is firing.
 type Timer struct {
 	Timestamp  int64
 	TimeDomain slot.Domain
 	Name       string
 }
 
-// BeginOfTime is before every time, and is the first watermark. EndOfTime is the last watermark.
+// BeginOfTime precedes every timestamp, and is the first watermark. EndOfTime is the last watermark.
 const (
 	BeginOfTime = math.MinInt64
 	EndOfTime   = math.MaxInt64
 )
 
-// DomainName returns the name of a clock for messages.
+// DomainName returns the name of a time domain, for use in messages.
 func DomainName(d slot.Domain) string {
 	if d == slot.ProcessingTime {
 		return "processing time"
@@ -33,10 +33,10 @@ func DomainName(d slot.Domain) string {
 
 // OutputTime overrides the time and the label that emitted values take from the current record or timer.
 type OutputTime struct {
-	// Ms is their timestamp, if Set is true.
+	// Ms is the timestamp of the emitted values, if Set is true.
 	Ms  int64
 	Set bool
-	// Label is their label, unless it is nil.
+	// Label, if not nil, is the label of the emitted values.
 	Label *slot.Label
 }
 
@@ -63,7 +63,7 @@ func (s *TimerService) CurrentWatermark() int64 {
 	return s.op.Time.KeyWatermark()
 }
 
-// CurrentProcessingTime returns the time of the node's clock.
+// CurrentProcessingTime returns the current time on the node's clock.
 func (s *TimerService) CurrentProcessingTime() int64 {
 	if s.op.Time == nil {
 		return time.Now().UnixMilli()
@@ -82,12 +82,12 @@ func (s *TimerService) Timestamp() int64 {
 	return s.op.Task.Timestamp()
 }
 
-// RegisterEventTimeTimer sets a timer for the current key, which fires when the watermark reaches the time.
+// RegisterEventTimeTimer sets a timer for the current key. The timer fires when the watermark reaches `time`.
 func (s *TimerService) RegisterEventTimeTimer(time int64) error {
 	return s.Set(slot.EventTime, time, true)
 }
 
-// RegisterProcessingTimeTimer sets a timer for the current key, which fires when the clock reaches the time.
+// RegisterProcessingTimeTimer sets a timer for the current key. The timer fires when the clock reaches `time`.
 func (s *TimerService) RegisterProcessingTimeTimer(time int64) error {
 	return s.Set(slot.ProcessingTime, time, true)
 }
@@ -107,13 +107,13 @@ func (s *TimerService) Set(domain slot.Domain, time int64, set bool) error {
 	return s.op.Time.Set(domain, time, s.name, set)
 }
 
-// Timers returns the clock and the timers of the operator, and notes that the job needs event time.
+// Timers returns the operator's TimerService, and notes that the job needs event time.
 func (op *Operator) Timers() *TimerService {
 	op.Timed = true
 	return &TimerService{op: op}
 }
 
-// timerStates returns the operator's states of timers, if it has timers.
+// timerStates returns the states that hold the operator's timers, if it has any.
 func (op *Operator) timerStates() []*holdfastv1.StateDescriptor {
 	if !op.Timed || !op.Keyed || !op.Fires {
 		return nil
@@ -133,13 +133,13 @@ func timerState(domain slot.Domain) *holdfastv1.StateDescriptor {
 	return &holdfastv1.StateDescriptor{Name: slot.TimerStates[domain], Kind: holdfastv1.StateKind_STATE_KIND_TIMERS, Type: "bytes"}
 }
 
-// Firing is a timer that fires, with its encoded key.
+// Firing describes a timer that is firing, together with its encoded key.
 type Firing struct {
 	Timer Timer
 	Key   string
 }
 
-// OnTimer returns the handler that calls a function for each timer, with the timer's decoded key.
+// OnTimer returns a handler that invokes `call` for each timer, with the timer's decoded key.
 func OnTimer[K, OUT any](call func(Timer, K, *Collector[OUT]) error, c *Collector[OUT]) func(Firing) error {
 	decode := KeyDecoder[K]()
 	return func(t Firing) error {

@@ -16,17 +16,17 @@ type Timing struct {
 	Op   *Operator
 	Task *Task
 	call func(Firing) error
-	// timer is the timer that is firing.
+	// `timer` holds the timer that is currently firing.
 	timer workingcopy.Timer
 	// Released is the formerly waiting record that is being processed. In the simple mode, it is the earliest such record of a
 	// call.
 	Released *WaitingRecord
-	// feedsEventTime is set for a user's function before a window or a join of event time.
+	// feedsEventTime is set for a user function that is upstream of an event-time window or join.
 	feedsEventTime bool
 	// releasers holds one releaser for each input of the function.
 	releasers [2]releaser
-	// The field found holds the state entries of timers that were looked up but have not fired yet. The field warm says how many of
-	// them are in the CPU cache.
+	// `found` holds the state entries of timers that were looked up but have not fired yet. `warm` is the number of those entries
+	// that are in the CPU cache.
 	found []workingcopy.Entry
 	warm  int
 	// setAtEnd counts the timers that each key has set since the final watermark.
@@ -44,8 +44,8 @@ var (
 	errNoSecondInput  = errors.New("a stored record waits for a timer on a second keyed input, but the function does not have that input any more")
 )
 
-// keepTime sets up the watermark and the timers of an operator, if its function has asked for them. The function call handles a
-// timer, and is nil if the function has no OnTimer.
+// keepTime sets up the watermark and the timers of an operator, if its function has asked for them. `call` handles a timer, and is
+// nil if the operator's function has no OnTimer.
 func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error {
 	if !op.Timed {
 		return nil
@@ -71,7 +71,8 @@ func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error
 	return t.UseTimers(op.UID)
 }
 
-// PutOutAt overrides the timestamp of emitted values until it is called with a time that is not set.
+// PutOutAt overrides the timestamp of emitted values. The override lasts until PutOutAt is called with an OutputTime that is not
+// set.
 func (t *Timing) PutOutAt(at OutputTime) { t.Task.OutputAt = at }
 
 // Set sets or deletes a timer of the current key.
@@ -157,7 +158,7 @@ func (t *Timing) findEntries(group uint32) {
 	}
 }
 
-// fire calls the function for a timer, with the state of its key.
+// `fire` calls the operator's function for a timer, with the state of the timer's key.
 func (t *Timing) fire(timer workingcopy.Timer, domain slot.Domain) error {
 	op := t.Op
 	t.keys = append(t.keys[:0], timer.Key()...)
@@ -193,7 +194,7 @@ func (t *Timing) fire(timer workingcopy.Timer, domain slot.Domain) error {
 	return t.runUnit(func() error { return t.runFiring(f) }, func(e *slot.RecordError) *slot.RecordError { return f.Name(op, e) })
 }
 
-// runUnit runs code between two records, as a unit that may fail. The parameter name describes the unit in a failure.
+// runUnit runs `code` between two records, as a unit that may fail. `name` adds a description of the unit to a failure.
 func (t *Timing) runUnit(code func() error, name func(*slot.RecordError) *slot.RecordError) error {
 	g := t.Task.Guard
 	if g == nil {
@@ -228,12 +229,12 @@ func (t *Timing) runFiring(f Firing) error {
 	return t.call(f)
 }
 
-// useTimerKey makes the key whose entries were found last the current one.
+// useTimerKey sets the current key to the key whose entries were found most recently.
 func (t *Timing) useTimerKey() {
 	t.Op.Current, t.Op.Key = t.entries[:len(t.entries):len(t.entries)], t.keys
 }
 
-// UseKeyOf makes the key of a timer the current one. Its entries must have been fetched.
+// UseKeyOf sets the current key to the timer's key. The entries of that key must have been fetched.
 func (t *Timing) UseKeyOf(timer *workingcopy.Timer) {
 	t.keys = append(t.keys[:0], timer.Key()...)
 	t.findEntries(timer.Group)
@@ -248,7 +249,8 @@ func (f Firing) Name(op *Operator, e *slot.RecordError) *slot.RecordError {
 		Letter{"timer": Letter{"timestamp": t.Timestamp, "domain": DomainName(t.TimeDomain), "name": t.Name}})
 }
 
-// LookUpAll finds the entries of timers that are about to fire, and returns them so that the caller can fetch the missing ones.
+// LookUpAll finds the entries of timers that are about to fire, and returns the entries so that the caller can fetch the missing
+// ones.
 func (t *Timing) LookUpAll(timers []workingcopy.Timer) ([]workingcopy.Entry, error) {
 	err := t.lookUp(timers)
 	return t.room, err

@@ -27,16 +27,17 @@ const (
 // Counts holds the totals of a task's operators. Only outputs are counted; an operator's input is the sum of the outputs that it
 // consumes.
 type Counts struct {
-	// values has all counts in one slice, so that undoing a record is one copy.
+	// `values` holds all counts in one slice, so that undoing a record takes a single copy.
 	values    []uint64
 	operators []countedOperator
 	outputs   []*countedOutput
-	// The field read counts the records that the chain has taken in earlier runs, and Ended counts those of the current run.
+	// `read` counts the records that the chain has consumed in earlier runs. Ended counts the records of the current run.
 	read  uint64
 	Ended int
-	// withdrawals counts the records that are withdrawals.
+	// `withdrawals` counts the records that are withdrawals.
 	withdrawals uint64
-	// senders maps an operator of another chain, whose key selector runs in this chain, to the operator that produces its input.
+	// `senders` covers the operators of other chains whose key selectors run in this chain. It maps each such operator to the
+	// operator that produces its input.
 	senders map[string]string
 }
 
@@ -49,15 +50,15 @@ type countedOperator struct {
 // countedOutput is one output of an operator.
 type countedOutput struct {
 	from *Node
-	// The field to lists the operators of the chain that consume this output.
+	// `to` lists the operators of the chain that consume this output.
 	to    []*Node
 	index int
-	// The field early holds the record index of each value that was emitted in the first step of the run. That step runs ahead of a
+	// `early` holds the record index of each value that was emitted in the first step of the run. That step runs ahead of a
 	// checkpoint's cut, so such a value is counted only when its record is complete.
 	early []int
 }
 
-// operator returns the index at which an operator's counts begin. It adds the operator if necessary.
+// `operator` returns the index at which the counts of n begin. It adds n if necessary.
 func (c *Counts) operator(n *Node) int {
 	for _, o := range c.operators {
 		if o.node == n {
@@ -69,7 +70,7 @@ func (c *Counts) operator(n *Node) int {
 	return len(c.values) - int(countsOfOperator)
 }
 
-// emitted returns how many values an operator has emitted.
+// `emitted` returns how many values an operator has emitted.
 func (c *Counts) emitted(n *Node) (sum uint64) {
 	for _, o := range c.outputs {
 		if o.from == n {
@@ -79,7 +80,7 @@ func (c *Counts) emitted(n *Node) (sum uint64) {
 	return sum
 }
 
-// blamed returns the operator of this chain to which a failure in the code of operator uid is attributed.
+// `blamed` returns the operator of this chain to which a failure in the code of operator uid is attributed.
 func (c *Counts) blamed(uid string) countedOperator {
 	for _, wanted := range []string{uid, c.senders[uid]} {
 		if i := slices.IndexFunc(c.operators, func(o countedOperator) bool { return o.node.UID == wanted }); i >= 0 {
@@ -89,7 +90,7 @@ func (c *Counts) blamed(uid string) countedOperator {
 	return c.operators[0]
 }
 
-// CountOutput wraps emit so that the values of an output are counted and can be sampled. The flag direct is set if the output comes
+// CountOutput wraps `emit` so that the values of an output are counted and can be sampled. `direct` is set if the output comes
 // after a stage.
 func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(T) error) func(T) error {
 	c := &t.Counts
@@ -125,14 +126,14 @@ func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(
 	}
 }
 
-// forget drops the early values of a record whose first step is repeated.
+// `forget` drops the early values of a record that is collected again.
 func (c *Counts) forget(record int) {
 	for _, o := range c.outputs {
 		o.early = slices.DeleteFunc(o.early, func(r int) bool { return r == record })
 	}
 }
 
-// endedEarly counts the early values of an output whose records have ended without failing.
+// endedEarly counts the early values of o that came from records which completed without failing.
 func (c *Counts) endedEarly(o *countedOutput, failed map[int]*slot.RecordError) uint64 {
 	n, _ := slices.BinarySearch(o.early, c.Ended)
 	for _, record := range o.early[:n*min(len(failed), 1)] {
@@ -152,8 +153,8 @@ func (c *Counts) endRun(failed map[int]*slot.RecordError) {
 	c.read, c.Ended = c.read+uint64(c.Ended), 0
 }
 
-// totals returns the totals of all operators, starting with the head of the chain. The parameter failed has the failed records of
-// the current run.
+// `totals` returns the totals of all operators, starting with the head of the chain. `failed` holds the failed records of the
+// current run.
 func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.OperatorTotals {
 	all, of := make([]*holdfastv1.OperatorTotals, len(c.operators)), map[*Node]*holdfastv1.OperatorTotals{}
 	for i, o := range c.operators {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// Letter is the value of the dead letter for a timer, a window's result or a join's pair. It has everything needed to redo the
+// Letter is the value of the dead letter for a timer, a window's result or a join's pair. It contains everything needed to redo the
 // work.
 type Letter map[string]any
 
@@ -19,8 +19,8 @@ func (op *Operator) HasUnits() bool {
 	return t.Guard != nil && (t.Scheduler == nil || t.Scheduler.IsolatesUnits())
 }
 
-// RunUnit runs code for one result of a window or one pair of a join, so that it can fail without the record or timer that caused
-// it. The function describe is called after a failure. The result done is false if the unit was set aside.
+// RunUnit runs `code` for one result of a window or one pair of a join, so that this unit can fail without failing the record or
+// timer that caused it. The function `describe` is called after a failure. The result `done` is false if the unit was set aside.
 func (op *Operator) RunUnit(code func() error, describe func() (unit, where string, l Letter)) (done bool, _ error) {
 	t := op.Task
 	if !op.HasUnits() {
@@ -53,7 +53,7 @@ func (op *Operator) RunUnit(code func() error, describe func() (unit, where stri
 	return failed == nil, err
 }
 
-// nameUnit adds the key, the description of the failed unit and its dead letter to a failure.
+// nameUnit annotates the failure e with the key, a description of the failed unit, and the unit's dead letter.
 func (op *Operator) nameUnit(e *slot.RecordError, unit, where string, key []byte, timestamp int64, l Letter) *slot.RecordError {
 	shown := op.ShownKey(key)
 	text := fmt.Append(nil, shown)
@@ -104,7 +104,7 @@ func TypedValue(typ string, b []byte) any {
 	return textOrBytes(b)
 }
 
-// textOrBytes returns bytes as text if they are UTF-8, else as an object with their base64.
+// textOrBytes returns b as text if b is valid UTF-8. Otherwise it returns an object that holds b in base64.
 func textOrBytes(b []byte) any {
 	if utf8.Valid(b) {
 		return string(b)

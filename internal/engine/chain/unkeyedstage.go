@@ -2,8 +2,8 @@ package chain
 
 import "slices"
 
-// unkeyedStage notes values while a batch is collected, and processes them record by record, so that a cut between two records is also
-// a cut for the stage. It serves operators that have effects but no keys: functions with operator state, and sinks.
+// unkeyedStage buffers values while a batch is collected, and processes them record by record, so that a cut between two records is
+// also a cut for the stage. It serves operators that have side effects but no keys: functions with operator state, and sinks.
 type unkeyedStage[T any] struct {
 	task    *Task
 	call    func(v T) error
@@ -53,7 +53,7 @@ func (u *unkeyedStage[T]) reset() {
 	u.values, u.records, u.next = u.values[:0], u.records[:0], 0
 }
 
-// The function without returns the values of records that have not failed.
+// `without` returns the values of records that have not failed.
 func without[T any](values []T, records []int, failed func(record int) bool) ([]T, []int) {
 	n := 0
 	for i, record := range records {
@@ -66,8 +66,8 @@ func without[T any](values []T, records []int, failed func(record int) bool) ([]
 	return values[:n], records[:n]
 }
 
-// UnkeyedInput returns the input of an operator without keys. If the flag direct is set, the input already comes after a stage and
-// calls the operator itself. Otherwise it becomes a new stage.
+// UnkeyedInput returns the input function of an operator without keys. If `direct` is set, the input already follows a stage, so
+// the function calls the operator directly. Otherwise the input becomes a new stage.
 func UnkeyedInput[T any](b *Builder, direct bool, call func(v T) error) func(T) error {
 	if s := b.Task.Scheduler; s != nil {
 		return s.UnkeyedInput(call).(func(T) error)

@@ -19,25 +19,25 @@ type Waiting interface {
 	Blocks(time int64) (bool, error)
 	// BlocksAgain reports whether a record that Take has returned must wait again, because the key's timers have changed since.
 	BlocksAgain(r *WaitingRecord) (bool, error)
-	// Fits reports whether a value of this size can be stored.
+	// Fits reports whether a value of the given size can be stored.
 	Fits(valueBytes int) bool
 	// Hold stores a record.
 	Hold(r WaitingRecord) error
-	// Take removes and returns the first waiting record, if no timer blocks it and it belongs to the given input. Otherwise it
-	// returns nil.
+	// Take removes and returns the first waiting record, if no timer blocks that record and it belongs to the given input.
+	// Otherwise Take returns nil.
 	Take(argument int) (*WaitingRecord, error)
 	// Wake sets ReleaseTimer if a waiting record is ready to be released.
 	Wake() error
 	// Earliest returns the time of the first record.
 	Earliest() (time int64, found bool)
-	// Overtakes reports to the user that a record cannot wait.
+	// Overtakes reports to the user that a record cannot wait, and why.
 	Overtakes(why string)
 }
 
 // WaitingRecord is a record that waits for a timer.
 type WaitingRecord struct {
 	Time int64
-	// Number orders the records of one time. It is 0 for a record that has not waited yet.
+	// Number orders records that have the same timestamp. It is 0 for a record that has not waited yet.
 	Number   uint64
 	Argument int
 	Revision bool
@@ -46,7 +46,7 @@ type WaitingRecord struct {
 	Value  []byte
 }
 
-// Label returns the label with which the function gets the record.
+// Label returns the label that accompanies the record when the function receives it.
 func (r *WaitingRecord) Label() *slot.Label {
 	if r.Revision {
 		return slot.Revised
@@ -54,7 +54,8 @@ func (r *WaitingRecord) Label() *slot.Label {
 	return slot.Plain
 }
 
-// Name marks a failure as belonging to this record, and returns the failure. The parameter value is what its dead letter shows.
+// Name marks a failure as belonging to this record, and returns the failure. `value` is the value to show in the record's dead
+// letter.
 func (r *WaitingRecord) Name(op *Operator, key []byte, value any, e *slot.RecordError) *slot.RecordError {
 	return op.nameUnit(e, "value", "a record of "+slot.ShownTime(r.Time)+" that had waited for a timer", key, r.Time, Letter{"value": value})
 }
@@ -65,7 +66,7 @@ const (
 	ReleaseTimer = "$release"
 	// AnyArgument lets Waiting.Take return a record of either input.
 	AnyArgument = -1
-	// releasedAtOnce is how many records one ReleaseTimer releases. A cut can come between two timers.
+	// releasedAtOnce is how many records one ReleaseTimer releases. A checkpoint cut can then fall between two such timers.
 	releasedAtOnce = 256
 )
 
@@ -74,7 +75,8 @@ func IsRelease(timer workingcopy.Timer, domain slot.Domain) bool {
 	return domain == slot.EventTime && timer.Time() == slot.Earliest && FiringOf(timer, domain).Timer.Name == ReleaseTimer
 }
 
-// OpenWaiting declares the state of waiting records, if the operator is a user's function with timers. Call it once the function is open.
+// OpenWaiting declares the state that holds waiting records, if the operator is a user's function with timers. Call it once the
+// function is open.
 func (op *Operator) OpenWaiting() (err error) {
 	if !op.Timed || !op.Fires || !op.Keyed || op.BuiltIn || !op.KnowsWithdrawals() || op.graph.OpenWaiting == nil {
 		return nil
@@ -85,8 +87,8 @@ func (op *Operator) OpenWaiting() (err error) {
 	return err
 }
 
-// KeyWatermark returns the watermark that a function sees, which never passes a record of the current key that has yet to be
-// processed. Otherwise the function would consider that record late.
+// KeyWatermark returns the watermark that a function sees. This watermark never passes an unprocessed record of the current key.
+// Otherwise the function would consider that record late.
 func (t *Timing) KeyWatermark() int64 {
 	if t.Released != nil {
 		return min(t.Watermark, t.Released.Time-1)
@@ -100,10 +102,10 @@ func (t *Timing) KeyWatermark() int64 {
 	return t.Watermark
 }
 
-// releaser passes a record that has waited to the function. It returns the value for a dead letter.
+// A `releaser` passes a formerly waiting record to the function. It returns the value to show in a dead letter.
 type releaser func(stored []byte) (value any, err error)
 
-// letWait returns a handler that holds the values of one argument while a timer blocks them.
+// letWait returns a handler that holds back the values of one input while a timer blocks them.
 func letWait[IN any](op *Operator, argument int, call func(IN) error) func(IN) error {
 	if op.Waiting == nil {
 		return call
@@ -144,7 +146,8 @@ func letWait[IN any](op *Operator, argument int, call func(IN) error) func(IN) e
 	}
 }
 
-// release passes the current key's waiting records to the function, as far as no timer blocks them. Each record is a separate unit.
+// `release` passes the current key's waiting records to the function, until it reaches one that a timer blocks. Each record is a
+// separate unit.
 func (t *Timing) release() error {
 	if t.Op.Waiting == nil { // the state has been dropped
 		return nil

@@ -13,7 +13,7 @@ import (
 // Never is a value for the quiet time of a source. It keeps the clock from ever advancing the source's watermark.
 const Never time.Duration = math.MaxInt64
 
-// Watermarks say how a source derives its watermark. Durations of 0 mean the defaults, except for OutOfOrderness.
+// Watermarks describes how a source derives its watermark. Durations of 0 mean the defaults, except for OutOfOrderness.
 type Watermarks struct {
 	OutOfOrderness, Idle, Quiet, Drift time.Duration
 	Group                              string
@@ -49,7 +49,7 @@ func (w Watermarks) proto() *holdfastv1.WatermarkStrategy {
 	return p
 }
 
-// AssignWatermarks sets the watermark strategy of the source upstream of s. If assigner is not nil, it computes the timestamps of
+// AssignWatermarks sets the watermark strategy of the source upstream of s. If `assigner` is not nil, it computes the timestamps of
 // the values.
 func AssignWatermarks[T any](s *Stream[T], strategy Watermarks, assigner func(T, int64) int64) *Stream[T] {
 	src := s.Node.SourceBefore()

@@ -23,11 +23,11 @@ type Withdrawal struct {
 type withdrawalRoutes struct {
 	from   map[*Node][]route
 	takers map[*Node]func(Withdrawal) error
-	// waiting holds the withdrawals of the current round. They wait because the values that they retract may still be in queues.
+	// `waiting` holds the withdrawals of the current round. They wait because the values that they retract may still be in queues.
 	waiting []waitingWithdrawal
 }
 
-// route leads to an input of an operator. edge is nil if that operator is in the same chain.
+// A `route` leads to an input of an operator. `edge` is nil if that operator is in the same chain.
 type route struct {
 	to       *Node
 	input    int
@@ -102,7 +102,8 @@ func (op *Operator) Withdraw(w Withdrawal) error {
 	return t.withdrawals.passOn(op.Node, w)
 }
 
-// EndRound passes on the withdrawals of a round once its queues are empty, or forgets them if the round has failed.
+// EndRound passes on the withdrawals of a round once the round's queues are empty. If the round has failed, EndRound discards the
+// withdrawals.
 func (t *Task) EndRound(failed bool) error {
 	waiting := t.withdrawals.waiting
 	t.withdrawals.waiting = waiting[:0]
@@ -130,7 +131,7 @@ func (t *Task) TakeWithdrawals(from, to int) error {
 	return nil
 }
 
-// unstamping wraps the output of an operator that cannot withdraw its values, and removes their stamps. The values stay marked as
+// `unstamping` wraps the output of an operator that cannot withdraw its values, and removes their stamps. The values stay marked as
 // revisions.
 func unstamping[T any](t *Task, emit func(T) error) func(T) error {
 	return func(v T) error {
@@ -163,7 +164,7 @@ type upsertStamps struct {
 	lag int64
 }
 
-// mark copies the stamp of the current value, if any, to a record.
+// `mark` copies the stamp of the current value, if any, to a record.
 func (u *upsertStamps) mark(r *sink.Record, t *Task) {
 	if s := t.Label().GetStamp(); s != nil {
 		r.Headers = append(r.Headers, u.header(*s, t.Timestamp()))

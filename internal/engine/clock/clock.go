@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Clock shows the time that a test sets, in ms since 1970.
+// Clock reports a time that a test controls, in ms since 1970.
 type Clock struct {
 	mu      sync.Mutex
 	now     int64

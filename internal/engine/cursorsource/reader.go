@@ -15,8 +15,8 @@ import (
 // emptyWait is the default pause after an empty page, and pollWait is the longest that Poll waits for a split to be due.
 const emptyWait, pollWait = time.Second, 100 * time.Millisecond
 
-// place records how far a split has been read. It is encoded as a tag, the length of the name in one byte, the name, and the
-// cursor.
+// A `place` records how far a split has been read. Its encoding consists of a tag, the length of the name in one byte, the name,
+// and the cursor.
 type place struct {
 	name   string
 	cursor []byte
@@ -43,22 +43,22 @@ func decodePlace(b []byte) (place, error) {
 
 type split struct {
 	place
-	// records counts the records read in all attempts.
+	// `records` counts the records read in all attempts.
 	records int64
 	due     time.Time
 }
 
-// reader reads its splits in turn.
+// A `reader` reads its splits in turn.
 type reader struct {
 	pages    Pages
 	endless  bool
 	restored map[string]place
 	splits   []split
-	// The field state has the encoded place of each split, and the field last is the split that was read last.
+	// `state` holds the encoded place of each split. `last` is the split that was read most recently.
 	state [][]byte
 	last  int
 
-	// ends holds, for each split whose last page was empty or final, its number of records. It holds -1 for the other splits.
+	// `ends` holds the record count of each split whose last page was empty or final. It holds -1 for the other splits.
 	mu   sync.Mutex
 	ends []int64
 }
@@ -102,7 +102,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 	return nil
 }
 
-// read reads one page of split i.
+// `read` reads one page of split i.
 func (r *reader) read(ctx context.Context, i int, b *source.Batch, limit int) error {
 	s := &r.splits[i]
 	before := s.records
@@ -115,7 +115,7 @@ func (r *reader) read(ctx context.Context, i int, b *source.Batch, limit int) er
 	}
 	if err != nil {
 		b.Reset()
-		// The error is not wrapped: an io.EOF of the program's connection is not the end of the source.
+		// The error is not wrapped: an io.EOF from the program's connection is not the end of the source.
 		return fmt.Errorf("read the split %q: %s", s.name, err.Error())
 	}
 	if len(page.Cursor) > 0 {

@@ -28,7 +28,7 @@ type Page struct {
 
 // Pages reads the splits of one attempt, one call at a time.
 type Pages interface {
-	// Read passes the records after a cursor to the function add, which copies them. The limit is a hint, which Read may exceed.
+	// Read passes the records after `cursor` to `add`, which copies them. `limit` is a hint, which Read may exceed.
 	Read(ctx context.Context, split string, cursor []byte, limit int, add func(value []byte, timestamp int64)) (Page, error)
 	Close() error
 }

@@ -16,7 +16,7 @@ type Codec[T any] struct {
 	Encode func(dst []byte, v T) ([]byte, error)
 	// Decode decodes a value. The result shares no memory with b.
 	Decode func(b []byte) (T, error)
-	// The function first decodes the first value in b and returns the remaining bytes. It is nil if the encoding is not
+	// `first` decodes the first value in b and returns the remaining bytes. The field is nil if the encoding is not
 	// self-delimiting.
 	first func(b []byte) (T, []byte, error)
 }
@@ -157,7 +157,7 @@ func (w *writer) bytes(v []byte) {
 	w.b = append(w.b, v...)
 }
 
-// enter descends one level, and returns false if the value is nested too deeply.
+// `enter` descends one level, and returns false if the value is nested too deeply.
 func (w *writer) enter() bool {
 	w.depth++
 	if w.depth > maxDepth && w.err == nil {
@@ -169,7 +169,7 @@ func (w *writer) enter() bool {
 type reader struct {
 	b   []byte
 	err error
-	// tail is a copy of the last bytes of b.
+	// `tail` is a copy of the last bytes of b.
 	tail string
 }
 
@@ -200,7 +200,7 @@ func (r *reader) varint() int64 {
 	return v
 }
 
-// bytes reads a byte string. The result points into the message, so the caller must copy it.
+// `bytes` reads a byte string. The result points into the message, so the caller must copy it.
 func (r *reader) bytes() []byte {
 	n := r.uvarint()
 	if n > uint64(len(r.b)) {
@@ -212,8 +212,8 @@ func (r *reader) bytes() []byte {
 	return v
 }
 
-// sharedBytes is the size of the tail of a value that is copied once and shared by all strings in that tail. It limits the memory
-// that a short string keeps alive.
+// sharedBytes is the size of an encoded value's tail. The tail is copied once, and all strings within it share that copy. This size
+// limits the memory that a short string keeps alive.
 const sharedBytes = 256
 
 func (r *reader) string() string {
@@ -239,8 +239,8 @@ func (r *reader) uint64() uint64 {
 	return v
 }
 
-// length reads the length of a list or map. The encoding stores the length plus one, and 0 for nil. If the elements take no bytes,
-// the length is not limited by the size of the input.
+// `length` reads the length of a list or map. The encoding stores the length plus one, and 0 for nil. If the elements take no
+// bytes, the length is not limited by the size of the input.
 func (r *reader) length(elements bool) (n int, null bool) {
 	v := r.uvarint()
 	if v == 0 {

@@ -14,13 +14,13 @@ import (
 type coder struct {
 	write func(w *writer, v reflect.Value)
 	read  func(r *reader, v reflect.Value)
-	// The flag takes is set if every encoded value has at least one byte.
+	// `takes` is set if every encoded value has at least one byte.
 	takes bool
-	// fields is not nil for a struct that is written field by field.
+	// `fields` is not nil for a struct that is written field by field.
 	fields []field
 }
 
-// field is a field of a struct, by its index.
+// A `field` identifies a struct field by its index.
 type field struct {
 	at int
 	of *coder
@@ -32,7 +32,7 @@ type leaf struct {
 	value reflect.Value
 }
 
-// leaves flattens a variable into its fields, recursively, so that the fields need not be looked up for each value.
+// `leaves` flattens a variable into its fields, recursively, so that the fields need not be looked up for each value.
 func (c *coder) leaves(v reflect.Value) (all []leaf) {
 	if c.fields == nil {
 		return []leaf{{c, v}}
@@ -51,7 +51,7 @@ var (
 	timeType     = reflect.TypeFor[time.Time]()
 )
 
-// compile returns the coder of a type. path locates the type in error messages.
+// `compile` returns the coder for type t. `path` locates the type in error messages.
 func (c *compiler) compile(t reflect.Type, path string) (*coder, error) {
 	if k := c.known[t]; k != nil {
 		return k, nil
@@ -253,7 +253,7 @@ func (c *compiler) pointer(t reflect.Type, path string) (coder, error) {
 	}}, nil
 }
 
-// structure returns a coder for the exported fields of a struct. Unexported fields can be encoded only by the type's own methods.
+// `structure` returns a coder for the exported fields of a struct. Unexported fields can be encoded only by the type's own methods.
 func (c *compiler) structure(t reflect.Type, path string) (coder, error) {
 	fields := []field{}
 	var out coder

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// message returns the coder of a proto message.
+// `message` returns the coder of a proto message.
 func message(t reflect.Type) coder {
 	return coder{takes: true, write: func(w *writer, v reflect.Value) {
 		if v.IsNil() {
@@ -37,7 +37,7 @@ func message(t reflect.Type) coder {
 	}}
 }
 
-// form is a pair of methods by which a type writes and reads itself.
+// A `form` is a pair of methods with which a type marshals and unmarshals itself.
 type form struct {
 	to, from reflect.Type
 	write    func(v any) ([]byte, error)
@@ -62,7 +62,7 @@ var forms = []form{
 	},
 }
 
-// marshaled returns the coder of a struct that has unexported fields, if the type has methods to marshal and unmarshal itself.
+// `marshaled` returns the coder of a struct that has unexported fields, if the type has methods to marshal and unmarshal itself.
 func (c *compiler) marshaled(t reflect.Type, path string) (coder, error) {
 	p := reflect.PointerTo(t)
 	for _, f := range forms {
@@ -93,7 +93,7 @@ func (c *compiler) marshaled(t reflect.Type, path string) (coder, error) {
 	return coder{}, fmt.Errorf("%s is not exported and would be lost", path)
 }
 
-// promoted reports whether the methods are promoted from an embedded field, in which case they ignore the other fields.
+// `promoted` reports whether t gets the methods of f from an embedded field. Such methods ignore the other fields of t.
 func promoted(t reflect.Type, f form) bool {
 	for i := range t.NumField() {
 		e := t.Field(i)
@@ -151,7 +151,7 @@ type zone struct {
 
 var locations sync.Map // zone -> *time.Location
 
-// location returns the named zone if it exists and has the recorded offset at time t.
+// `location` returns the named zone if it exists and has the recorded offset at time t.
 func location(z zone, t time.Time) *time.Location {
 	if l, ok := locations.Load(z); ok {
 		return l.(*time.Location)

@@ -20,8 +20,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Faults holds the probability of each fault. It applies to each message from the client, unless the field says that it applies to
-// each tick.
+// Faults holds the probability of each fault. A probability applies to each message from the client, unless the field says that it
+// applies to each tick.
 type Faults struct {
 	// Lose breaks the stream before a message is handled, and LoseAnswer breaks it afterwards.
 	Lose, LoseAnswer float64
@@ -91,20 +91,20 @@ type Version struct {
 	Output map[string][]sink.Record
 }
 
-// link is one stream.
+// A `link` represents one client stream.
 type link struct {
 	stream holdfastv1.OperatorService_RunServer
 	hello  *holdfastv1.Hello
 	token  uint64
 	fenced bool
-	// acked is the last seq that was acknowledged on this stream.
+	// `acked` is the last seq that was acknowledged on this stream.
 	acked    uint64
 	down     chan *holdfastv1.HostMessage
 	broken   chan struct{}
 	breaking sync.Once
 }
 
-// NewCluster starts nodes that are stopped with the test.
+// NewCluster starts nodes that stop when the test ends.
 func NewCluster(t testing.TB, nodes int, seed uint64) *Cluster {
 	t.Helper()
 	c := &Cluster{
@@ -249,7 +249,7 @@ func (l *link) send(m any) {
 
 func (l *link) cut() { l.breaking.Do(func() { close(l.broken) }) }
 
-// leave forgets a stream. Its subtask then waits for a resume or for another stream.
+// `leave` forgets a stream. The stream's subtask then waits for a resume or for another stream.
 func (c *Cluster) leave(l *link) {
 	l.cut()
 	c.mu.Lock()
@@ -299,15 +299,15 @@ func (c *Cluster) hello(l *link) {
 	c.place()
 }
 
-// loseAttemptOf abandons the current attempt if its slot now sends a Hello that does not mention it. In that case, the attempt was
-// assigned to a stream that had already broken.
+// loseAttemptOf abandons the current attempt if its slot now sends a Hello that does not mention the attempt. In that case, the
+// attempt was assigned to a stream that had already broken.
 func (c *Cluster) loseAttemptOf(l *link) {
 	if c.instance == l.hello.GetInstanceId() {
 		c.instance, c.owner = "", nil
 	}
 }
 
-// place assigns the subtask if no slot runs it.
+// `place` assigns the subtask to a slot if no slot is running it.
 func (c *Cluster) place() {
 	if c.instance != "" || c.finished || c.spec == nil {
 		return
@@ -318,7 +318,7 @@ func (c *Cluster) place() {
 	}
 }
 
-// assign begins a new attempt from the newest completed checkpoint.
+// `assign` begins a new attempt from the newest completed checkpoint.
 func (c *Cluster) assign(l *link) {
 	delete(c.standby, l)
 	c.index++
@@ -381,7 +381,7 @@ func (c *Cluster) Versions() map[uint64]Version {
 	return maps.Clone(c.versions)
 }
 
-// tick begins and aborts checkpoints and moves the subtask.
+// `tick` periodically begins checkpoints, aborts checkpoints, and moves the subtask.
 func (c *Cluster) tick(stop chan struct{}) {
 	for {
 		select {

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// handle processes one message from a client, unless a fault drops it.
+// `handle` processes one client message, unless a fault drops the message.
 func (c *Cluster) handle(l *link, m *holdfastv1.OperatorMessage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +114,7 @@ func frameOf(m *holdfastv1.OperatorMessage) (token, seq uint64) {
 	return 0, 0
 }
 
-// rules returns the rules of the state to which assign gave this id.
+// `rules` returns the rules for the state with the given id, as numbered by `assign`.
 func (c *Cluster) rules(id uint32) statevalue.State {
 	for _, op := range c.spec.GetOperators() {
 		for _, d := range op.GetStates() {

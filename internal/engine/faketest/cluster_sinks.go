@@ -26,15 +26,15 @@ type Sinks struct {
 type attemptOutput struct {
 	sent, kept uint64
 	records    []put
-	// cuts holds the number of records received before each BarrierPassed. The field done is that number for the newest completed
+	// `cuts` holds the number of records received before each BarrierPassed. `done` is that number for the newest completed
 	// checkpoint.
 	cuts map[uint64]int
 	done int
-	// published holds the published records by sink.
+	// `published` holds the published records by sink.
 	published map[string][]sink.Record
 }
 
-// put is a record of a sink.
+// A `put` is one record written to a sink.
 type put struct {
 	uid    string
 	record sink.Record
@@ -42,7 +42,7 @@ type put struct {
 
 func (o *attemptOutput) unpublished() int { return len(o.records) - o.done }
 
-// publishers returns the sinks whose output the cluster publishes.
+// `publishers` returns the sinks whose output the cluster publishes.
 func (c *Cluster) publishers() (sinks []*holdfastv1.Operator) {
 	for _, op := range c.spec.GetOperators() {
 		if op.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE {
@@ -115,7 +115,7 @@ func (c *Cluster) publishOutput(checkpoint uint64) {
 	o.done = max(cut, o.done)
 }
 
-// published returns a copy of the published records.
+// `published` returns a copy of the published records.
 func (c *Cluster) published() map[string][]sink.Record {
 	out := maps.Clone(c.sinks.published)
 	for uid := range out {

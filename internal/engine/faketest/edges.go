@@ -5,7 +5,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Input sends records of other subtasks.
+// Input sends the client records that come from other subtasks.
 func (s *Stream) Input(m *holdfastv1.Input) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Input{Input: m}})
 }
@@ -31,7 +31,7 @@ func Columns(records ...sink.Record) *holdfastv1.OutputBatch {
 	return b
 }
 
-// length returns the length of v plus one, or 0 if v is nil.
+// `length` returns the length of v plus one, or 0 if v is nil.
 func length(v []byte) uint32 {
 	if v == nil {
 		return 0

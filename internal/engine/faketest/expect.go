@@ -157,7 +157,7 @@ func (s *Stream) Refused(token, seq uint64) {
 	s.RefusedFor(token, seq, holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE)
 }
 
-// RefusedFor is Refused with another reason.
+// RefusedFor is like Refused, but sends the given reason.
 func (s *Stream) RefusedFor(token, seq uint64, reason holdfastv1.ErrorReason) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Refused{Refused: &holdfastv1.Refused{
 		FencingToken: token, Seq: seq, Error: &holdfastv1.Error{Reason: reason},
@@ -174,7 +174,7 @@ func (s *Stream) GoAwayTo(address string) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{Address: address}}})
 }
 
-// MoveTo sends a GoAway after which the client may stay.
+// MoveTo sends a GoAway that allows the client to stay connected.
 func (s *Stream) MoveTo(address string) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{Address: address, MayStay: true}}})
 }
@@ -194,12 +194,12 @@ func (s *Stream) Discover(uid string, resolve bool) {
 	}})
 }
 
-// Values sends one Values.
+// Values sends one Values message.
 func (s *Stream) Values(v *holdfastv1.Values) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Values{Values: v}})
 }
 
-// Absent answers a Get: no key is found.
+// Absent answers a Get by reporting that none of the keys exist.
 func (s *Stream) Absent(g *holdfastv1.Get) { s.Answer(g, nil) }
 
 // Answer answers a Get from a map of encoded keys to encoded values.

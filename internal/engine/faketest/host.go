@@ -41,13 +41,13 @@ type Host struct {
 	server  *grpc.Server
 }
 
-// NewHost starts a host that is stopped with the test.
+// NewHost starts a host that stops when the test ends.
 func NewHost(t testing.TB) *Host {
 	t.Helper()
 	return NewHostAt(t, "127.0.0.1:0")
 }
 
-// NewHostAt is NewHost at an address, and with options.
+// NewHostAt is like NewHost, but listens on the given address and applies the given server options.
 func NewHostAt(t testing.TB, address string, options ...grpc.ServerOption) *Host {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
@@ -210,7 +210,7 @@ func (s *Stream) Echo() {
 // StopEcho lets heartbeats go unanswered from now on.
 func (s *Stream) StopEcho() { s.echo.Store(false) }
 
-// Welcome sends a Welcome with short intervals. Fields that are set in w override them.
+// Welcome sends a Welcome with short intervals. Fields that are set in w override these defaults.
 func (s *Stream) Welcome(w *holdfastv1.Welcome) {
 	s.t.Helper()
 	if w == nil {
@@ -272,7 +272,7 @@ func (s *Stream) Next() *holdfastv1.OperatorMessage {
 	}
 }
 
-// Poll waits at most d for the client's next message, and skips heartbeats. The result left is true if the client has closed the
+// Poll waits at most d for the client's next message, and skips heartbeats. The result `left` is true if the client has closed the
 // stream and no messages remain.
 func (s *Stream) Poll(d time.Duration) (m *holdfastv1.OperatorMessage, left bool) {
 	select {
@@ -295,7 +295,7 @@ func (s *Stream) Quiet(d time.Duration) {
 	}
 }
 
-// Status returns a gRPC error with the reason in the details that a client reads.
+// Status returns a gRPC error whose details carry the given reason for the client to read.
 func Status(code codes.Code, reason string) error {
 	st, err := status.New(code, "from the test").WithDetails(&errdetails.ErrorInfo{
 		Reason: reason, Domain: "holdfast", Metadata: map[string]string{"outcome": "final"},

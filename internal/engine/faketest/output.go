@@ -24,7 +24,7 @@ func (s *Stream) SinkAck(token, through uint64) {
 	}})
 }
 
-// OutputRecords decodes a batch into records. topics lists the sink's topics. It returns no records if the columns are
+// OutputRecords decodes a batch into records. `topics` lists the sink's topics. OutputRecords returns no records if the columns are
 // inconsistent.
 func OutputRecords(b *holdfastv1.OutputBatch, topics []string) []sink.Record {
 	n := len(b.GetKeyLengths())
@@ -59,7 +59,7 @@ func OutputRecords(b *holdfastv1.OutputBatch, topics []string) []sink.Record {
 	return out
 }
 
-// nullable splits the first cell off a column. length is the cell's length plus one, or 0 for null.
+// `nullable` splits the first cell off a column. `length` is the cell's length plus one, or 0 for null.
 func nullable(column []byte, length uint32) (cell, rest []byte) {
 	switch length {
 	case 0:

@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// guess is the address that a program tries if it names no node.
+// A `guess` describes the address that a program tries if it names no node.
 type guess struct {
-	// The field where is empty if the program named its nodes.
+	// `where` is empty if the program named its nodes.
 	where, advice string
 }
 
@@ -62,7 +62,7 @@ func localSettings(t *localcluster.TLS) grpctls.Settings {
 	}
 }
 
-// secure applies the TLS settings and credentials for connections.
+// `secure` applies the TLS settings and credentials for connections.
 func (e *Environment) secure(s grpctls.Settings) {
 	client, err := s.Open()
 	e.Problem(err)

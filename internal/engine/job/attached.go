@@ -33,7 +33,8 @@ func (e *Environment) AttachTo(job string) *Attached {
 // takes over only when all of its streams are connected.
 const attachEvery = 2 * time.Second
 
-// Execute waits until the job has the operators, and runs their functions until the job ends or a signal stops the process.
+// Execute waits until the job includes the attached operators, and runs their functions until the job ends or a signal stops the
+// process.
 func (a *Attached) Execute(ctx context.Context) error {
 	e := a.env
 	if err := a.check(); err != nil {
@@ -53,7 +54,7 @@ func (a *Attached) Execute(ctx context.Context) error {
 	return a.serve(ctx)
 }
 
-// check determines the job's name, and returns the mistakes in the program.
+// `check` determines the job's name, and returns the mistakes in the program.
 func (a *Attached) check() error {
 	e := a.env
 	if e.JobName != "" {
@@ -73,17 +74,17 @@ func (a *Attached) serve(ctx context.Context) error {
 	return s.run(ctx)
 }
 
-// generations runs a program's functions for each generation of the job that it attaches to.
+// `generations` runs a program's functions for each generation of the job that the program attaches to.
 type generations struct {
 	a         *Attached
 	addresses *slot.Addresses
 	asked     int
-	// The field known holds every generation that this program has served. The field running counts the generations that it is
-	// still serving.
+	// `known` holds every generation that this program has served. `running` counts the generations that the program is still
+	// serving.
 	known   map[string]bool
 	running int
 	ended   chan error
-	// The flag over is set once a generation has ended by itself. Its result is stored with it.
+	// `over` is set once a generation has ended by itself. The generation's result is stored at the same time.
 	over   bool
 	result error
 	logged string
@@ -122,7 +123,7 @@ func (s *generations) run(ctx context.Context) error {
 	}
 }
 
-// stop waits for the slots, which finish the current record.
+// `stop` waits for the slots to finish their current records.
 func (s *generations) stop(ctx context.Context) error {
 	for ; s.running > 0; s.running-- {
 		s.a.env.Log.Debug("stopped", "job", s.a.Job, "error", <-s.ended)
@@ -130,7 +131,7 @@ func (s *generations) stop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// log logs a text unless it is the same as the previous one.
+// `log` writes `text` to the log, unless it repeats the previous message.
 func (s *generations) log(text string) {
 	if text != s.logged {
 		s.a.env.Log.Warn(text, "job", s.a.Job)
@@ -138,7 +139,7 @@ func (s *generations) log(text string) {
 	s.logged = text
 }
 
-// serve begins to run the functions for a generation.
+// `serve` begins to run the functions for a generation.
 func (s *generations) serve(ctx context.Context, job *holdfastv1.AttachedJob) {
 	if s.known[job.GetJobId()] {
 		return
@@ -158,7 +159,7 @@ func (s *generations) serve(ctx context.Context, job *holdfastv1.AttachedJob) {
 	}()
 }
 
-// ask tries each node in turn until one answers.
+// `ask` tries each node in turn until one answers.
 func (s *generations) ask(ctx context.Context) (*holdfastv1.AttachResponse, error) {
 	request := &holdfastv1.AttachRequest{Job: s.a.Job, Operators: s.a.Operators}
 	for failures := 0; ; failures++ {

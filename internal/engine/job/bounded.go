@@ -24,7 +24,7 @@ type endWatch struct {
 	sinks      sinkwatch.Watch
 }
 
-// newProgress returns the progress of a job if that is worth a line in the log, and otherwise "".
+// newProgress returns a description of the job's progress if the progress is worth logging, and otherwise "".
 func (w *endWatch) newProgress(job *holdfastv1.JobDescription, now time.Time) string {
 	p := readprogress.Of(job)
 	if p == "" || p == w.progress || now.Sub(w.progressAt) < progressEvery {
@@ -34,7 +34,7 @@ func (w *endWatch) newProgress(job *holdfastv1.JobDescription, now time.Time) st
 	return p
 }
 
-// obstacle returns the problem that keeps a bounded job from ending until a person acts, or nil.
+// `obstacle` returns the problem that keeps a bounded job from ending until a person acts, or nil.
 func (w *endWatch) obstacle(job *holdfastv1.JobDescription, now time.Time) error {
 	files := readprogress.AllBounded(job.GetSpec())
 	if files && job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
@@ -63,7 +63,7 @@ func stuck(what string, why *holdfastv1.Error) error {
 }
 
 // retryInput resumes a bounded job that was suspended because of its files, since a user who restarts the program has probably
-// repaired them. It accepts no gap. If it fails, the program ends with the job's problem.
+// repaired them. retryInput does not accept a gap in the input. If the resume fails, the program ends with the job's problem.
 func (r *reporter) retryInput(ctx context.Context) {
 	job, _ := r.describe(ctx, r.addresses.At(0))
 	why := job.GetReason()
@@ -123,7 +123,7 @@ func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) er
 	}
 }
 
-// othersAreWritten reports whether a job has finished, and has no output left except for Kafka.
+// othersAreWritten reports whether a job has finished and all its output is written, except possibly the output to Kafka.
 func othersAreWritten(job *holdfastv1.JobDescription) bool {
 	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED &&
 		!slices.ContainsFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool {

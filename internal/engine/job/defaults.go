@@ -9,12 +9,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// defaults are the settings for jobs from the configuration file and the environment. The program's own settings override them, and
-// the server's defaults fill the gaps.
+// `defaults` holds the settings for jobs from the configuration file and the environment. The program's own settings override them,
+// and the server's defaults fill the gaps.
 type defaults struct {
 	job config.Job
 	set func(key string) bool
-	// notes are logged as soon as a logger exists.
+	// `notes` holds messages to log as soon as a logger exists.
 	notes []string
 }
 
@@ -93,7 +93,8 @@ func (e *Environment) stateBackend() *holdfastv1.StateBackend {
 	return b
 }
 
-// restoreFrom returns the configured restore, or nil. Without a path, it applies to the state of the last job with the same name.
+// restoreFrom returns the configured restore, or nil. Without a path, the restore applies to the state of the last job with the
+// same name.
 func (d defaults) restoreFrom() *holdfastv1.RestoreFrom {
 	r := d.job.Recovery
 	if r.Path == "" && !r.IgnoreUnclaimed {

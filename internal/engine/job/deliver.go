@@ -20,7 +20,7 @@ import (
 // stream is logged.
 const deliveryPause, deliveryLogEvery = 250 * time.Millisecond, 10 * time.Second
 
-// deliver passes the committed output of a sink to its function until ctx ends (rule K17).
+// `deliver` passes a sink's committed output to the sink's function until ctx ends (rule K17).
 func (e *Environment) deliver(ctx context.Context, addresses *slot.Addresses, job string, n *chain.Node) {
 	var logged time.Time
 	for i := addresses.Home(e.ProcessID); ; i++ {
@@ -53,7 +53,7 @@ func (e *Environment) deliverFrom(ctx context.Context, address, job string, n *c
 		return err
 	}
 	for next := (&simplev1.DeliverRequest{Job: job, OperatorUid: n.UID}); ; {
-		if err := stream.Send(next); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, Recv has the status
+		if err := stream.Send(next); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, Recv returns the status
 			return err
 		}
 		batch, err := stream.Recv()
@@ -66,7 +66,7 @@ func (e *Environment) deliverFrom(ctx context.Context, address, job string, n *c
 	}
 }
 
-// leaveIfSilent calls the function leave when a node stops answering. A stream for committed output has no heartbeats of its own.
+// leaveIfSilent calls the function `leave` when a node stops answering. A stream for committed output has no heartbeats of its own.
 func leaveIfSilent(ctx context.Context, conn *grpc.ClientConn, leave func()) {
 	for {
 		select {

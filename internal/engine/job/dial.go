@@ -30,7 +30,8 @@ func (e *Environment) dial(address string) (*grpc.ClientConn, error) {
 	)...)
 }
 
-// socketBytes is the most that one system call sends or receives. With gRPC's 32 KiB, a batch of records wakes the node many times.
+// socketBytes is the most bytes that one system call sends or receives. With gRPC's default of 32 KiB, a batch of records wakes the
+// node many times.
 const socketBytes = 256 << 10
 
 // DialOptions returns the options that every connection from the engine to a node needs.
@@ -81,8 +82,8 @@ func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 // different limit.
 const maxRequest = 4 << 20
 
-// refuseLarge is a unary interceptor that refuses an oversized request as the node would. Above twice the limit, the node's transport
-// would refuse it without a reason.
+// refuseLarge is a unary interceptor that refuses an oversized request as the node would. Above twice the limit, the node's
+// transport would refuse the request without giving a reason.
 func refuseLarge(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	m, ok := req.(proto.Message)
 	if !ok {

@@ -22,7 +22,7 @@ import (
 // defaultAddress is where a node listens by default.
 const defaultAddress = "127.0.0.1:7070"
 
-// Environment is a job's graph with the settings of the job and of the process that executes it.
+// Environment holds a job's graph, the job's settings, and the settings of the process that executes the job.
 type Environment struct {
 	*chain.Graph
 
@@ -94,7 +94,7 @@ func (e *Environment) forwardLogs() {
 	}
 }
 
-// process describes the program's process. It returns nil for a program in the simple mode whose client does not report.
+// `process` returns a description of the program's process. It returns nil for a simple-mode program whose client sends no reports.
 func (e *Environment) process() *holdfastv1.Process {
 	if o := e.onNode; o != nil && !o.Reports {
 		return nil

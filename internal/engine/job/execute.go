@@ -52,7 +52,7 @@ func (e *Environment) Execute(ctx context.Context, name string) error {
 	return e.execute(ctx, spec, false)
 }
 
-// execute runs the generations of the job, one after another. standsBy is set if this program has already submitted or joined the
+// `execute` runs the generations of the job, one after another. standsBy is set if this program has already submitted or joined the
 // job.
 func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, standsBy bool) error {
 	request := &holdfastv1.SubmitRequest{
@@ -97,7 +97,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	})
 }
 
-// submit tries each node in turn until one answers. It stands by while another release runs the job.
+// `submit` tries each node in turn until one answers. It stands by while another release runs the job.
 func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, request *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
 	spec := request.GetSpec()
 	other := standby{env: e, job: spec.GetName(), heard: func() {}}

@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// steadyAfter is how long a program must run its job before it counts as ready. A deployment then stops the previous program,
-	// so the new one needs time to complete a checkpoint first.
+	// steadyAfter is how long a program must run its job before the program counts as ready. A deployment then stops the previous
+	// program, so the new one needs time to complete a checkpoint first.
 	steadyAfter = 10 * time.Second
-	// healedAfter is how long a program is not ready after a failed attempt, unless a new attempt runs steadily. It exceeds the
+	// healedAfter is how long a program stays unready after a failed attempt, unless a new attempt runs steadily. It exceeds the
 	// longest usual pause before a restart.
 	healedAfter = 2 * time.Minute
 )
 
-// health decides whether the program is ready: it runs, waits for its turn, or stands by
-// for another release.
+// `health` decides whether the program is ready. A ready program is running the job, waiting for its turn, or standing by for
+// another release.
 type health struct {
 	mu sync.Mutex
 	// readyAt is zero until the cluster has admitted the program.
@@ -42,7 +42,7 @@ func (h *health) ready() bool {
 
 func (h *health) isReady() bool { return !h.readyAt.IsZero() && !time.Now().Before(h.readyAt) }
 
-// admitted notes that the cluster has accepted the submission.
+// `admitted` records that the cluster has accepted the submission.
 func (h *health) admitted() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -62,7 +62,7 @@ func (h *health) standsBy(failed bool) {
 	}
 }
 
-// began notes that an attempt of a subtask has begun.
+// `began` records that an attempt of a subtask has begun.
 func (h *health) began() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -71,7 +71,7 @@ func (h *health) began() {
 	}
 }
 
-// failed notes that an attempt has failed.
+// `failed` records that an attempt has failed.
 func (h *health) failed() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -47,7 +47,7 @@ func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) (*simp
 // assignerSteps maps the step of each timestamp assigner to its source.
 type assignerSteps map[uint32]*chain.NodeSource
 
-// answer returns the timestamps of the records of a call.
+// `answer` returns the timestamps for the records in call c.
 func (a assignerSteps) answer(c *simplev1.Call) *simplev1.Answer {
 	in, out := c.GetRecords(), &simplev1.Output{Records: &simplev1.Records{}}
 	n := int(in.GetCount())

@@ -24,7 +24,7 @@ const (
 	maxWorkingCopy = 1 << 30
 )
 
-// ThisNode is the address that Embedder.Dial gets for the node itself.
+// ThisNode is the address that is passed to Embedder.Dial to connect to the local node.
 const ThisNode = "this node"
 
 // Embedder is the part of a node that runs a job for a program in the simple mode.
@@ -58,7 +58,7 @@ type NodeOptions struct {
 	Admitted, StandsBy bool
 	Embedder           Embedder
 	Logger             *slog.Logger
-	// Memory is the budget of the node.
+	// Memory is the node's memory budget.
 	Memory *budget.Budget
 }
 
@@ -85,7 +85,7 @@ func OnNode(o *NodeOptions) *Environment {
 // Ready reports whether the program should pass readiness probes. It is safe for concurrent use.
 func (e *Environment) Ready() bool { return e.health.ready() }
 
-// ExecuteOnNode is Execute for an environment that OnNode has made.
+// ExecuteOnNode is like Execute, for an environment created by OnNode.
 func (e *Environment) ExecuteOnNode(ctx context.Context) error {
 	spec, err := e.Spec(e.JobName)
 	if err != nil {
@@ -94,7 +94,7 @@ func (e *Environment) ExecuteOnNode(ctx context.Context) error {
 	return e.execute(ctx, spec, e.onNode.StandsBy)
 }
 
-// ExecuteOnNode is Execute for an environment that OnNode has made.
+// ExecuteOnNode is like Execute, for an environment created by OnNode.
 func (a *Attached) ExecuteOnNode(ctx context.Context) error {
 	if err := a.check(); err != nil {
 		return err
@@ -102,7 +102,8 @@ func (a *Attached) ExecuteOnNode(ctx context.Context) error {
 	return a.serve(ctx)
 }
 
-// ExecuteSources runs the sources of a job that its program has submitted itself. boundedFiles is set if any of them reads files to an end.
+// ExecuteSources runs the sources of a job that its program has submitted itself. boundedFiles is set if any of them reads a
+// bounded set of files.
 func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots int, boundedFiles bool) error {
 	if err := errors.Join(e.Problems...); err != nil {
 		return &programError{err}

@@ -25,7 +25,7 @@ type Querier struct {
 	current atomic.Int32
 }
 
-// Querier returns a Querier for the environment's nodes. It connects when it is used.
+// Querier returns a Querier for the environment's nodes. The Querier connects on first use.
 func (e *Environment) Querier() (*Querier, error) {
 	if len(e.Problems) > 0 {
 		return nil, errors.Join(e.Problems...)

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maxRelease is the longest name of a release.
+	// maxRelease is the maximum length of a release name.
 	maxRelease = 128
 	// shortDigits is how many digits of a commit or a hash are used to name a release.
 	shortDigits = 12
@@ -28,7 +28,7 @@ const (
 	minStandBy, maxStandBy = 5 * time.Second, 15 * time.Second
 )
 
-// submission holds the details of a submission that come from environment variables, apart from its id.
+// `submission` holds the submission details that come from environment variables, except for the submission's id.
 type submission struct {
 	release  string
 	fresh    bool
@@ -127,7 +127,7 @@ var executableHash = sync.OnceValues(func() (string, error) {
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))[:shortDigits], nil
 })
 
-// isSuperseded reports whether another release has the job.
+// isSuperseded reports whether err means that another release runs the job.
 func isSuperseded(err error) bool {
 	var refused *slot.FatalError
 	if errors.As(err, &refused) {
@@ -142,11 +142,11 @@ type standby struct {
 	env   *Environment
 	job   string
 	pause time.Duration
-	// heard is called once a node has answered.
+	// `heard` is called once a node has answered.
 	heard func()
 }
 
-// wait logs the cluster's refusal once, with the command for a rollback, and returns when the cluster may be asked again.
+// `wait` logs the cluster's refusal once, with the command for a rollback, and returns when the cluster may be asked again.
 func (s *standby) wait(ctx context.Context, err error) {
 	if s.pause == 0 {
 		s.heard()

@@ -24,26 +24,25 @@ const (
 	reportTimeout           = 5 * time.Second
 )
 
-// reporter logs the problems of a job that only the cluster knows: a missing program, a sink whose topic does not exist, or a
+// reporter logs the problems of a job that only the cluster knows about: a missing program, a sink whose topic does not exist, or a
 // suspension. The program would otherwise wait in silence.
 type reporter struct {
 	env       *Environment
 	addresses *slot.Addresses
 	jobID     string
 	reported  map[string]bool
-	// The field busy counts the slots that have work. The flag publishes is set if the nodes publish output of the job, or if the
-	// job passes records through a topic.
+	// `busy` counts the slots that have work. `publishes` is set if the nodes publish output of the job, or if the job passes
+	// records through a topic.
 	busy      *atomic.Int32
 	publishes bool
 	// looksAtSizes is shared with the slots, because the value that became too large may have been in another process.
 	looksAtSizes *atomic.Bool
-	// boundedFiles is set if this process reads files to an end, and quiet is set if another reporter logs the problems of the job.
+	// boundedFiles is set if this process reads a bounded set of files. `quiet` is set if another reporter logs the job's problems.
 	boundedFiles, quiet bool
 	end                 endWatch
 }
 
-// The method beside reports the job's problems while the function work runs. It stops that function if a bounded job cannot finish
-// until a person intervenes.
+// `beside` reports the job's problems while `work` runs. It stops `work` if a bounded job cannot finish until a person intervenes.
 func (r *reporter) beside(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -58,14 +57,14 @@ func (r *reporter) beside(ctx context.Context, work func(context.Context) error)
 	return err
 }
 
-// publishes reports whether a job has a sink whose output the nodes publish.
+// `publishes` reports whether a job has a sink whose output the nodes publish.
 func publishes(spec *holdfastv1.JobSpec) bool {
 	return slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
 		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 	})
 }
 
-// run reports until ctx ends, or returns the problem that keeps a bounded job from ending.
+// `run` reports the job's problems until ctx ends. It returns early with an error if a problem keeps a bounded job from ending.
 func (r *reporter) run(ctx context.Context) error {
 	ends := false // set if one part of the job is about to end and others wait for it
 	for i := 0; ; i++ {
@@ -114,7 +113,7 @@ func (r *reporter) describe(ctx context.Context, address string) (*holdfastv1.Jo
 	return answer.GetJob(), err
 }
 
-// report logs each problem once for as long as it lasts.
+// `report` logs each problem only once while that problem lasts.
 func (r *reporter) report(job *holdfastv1.JobDescription) {
 	found := map[string]bool{}
 	for _, s := range job.GetSinks() {

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// restartStrategy returns the program's strategy, or else the configured one, or else nil, which leaves the choice to the server. Call
-// it when the whole program is known, because the default strategy depends on the checkpoints.
+// restartStrategy returns the program's strategy, or else the configured one, or else nil, which leaves the choice to the server.
+// Call restartStrategy when the whole program is known, because the default strategy depends on the checkpoints.
 func (e *Environment) restartStrategy() *holdfastv1.RestartStrategy {
 	if e.Restart != nil {
 		return e.Restart

@@ -15,7 +15,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// runSlots runs every slot until the job ends. The parameter streams is how many streams the job needs for these operators, or 0 if
+// runSlots runs every slot until the job ends. `streams` is the number of streams that the job needs for these operators, or 0 if
 // the node does not say.
 func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, nodes []*chain.Node, r *reporter, streams int) error {
 	cfg := slot.Config{

@@ -52,8 +52,8 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 	return spec, through.Check(e.Graph, spec.Operators)
 }
 
-// checkMigrations refuses a job that a node has accepted without its migrations. A node of an earlier release does not know them, and
-// the program would then misread old values.
+// checkMigrations refuses a job that a node has accepted without its migrations. A node of an earlier release does not support
+// migrations, and the program would then misread old values.
 func checkMigrations(spec, taken *holdfastv1.JobSpec) error {
 	known := map[string]bool{}
 	each := func(s *holdfastv1.JobSpec, do func(name string, older []*holdfastv1.MigratedType)) {
@@ -77,7 +77,7 @@ func checkMigrations(spec, taken *holdfastv1.JobSpec) error {
 	return err
 }
 
-// checkStrictTime refuses a cluster that has left strict time out of a job.
+// checkStrictTime returns an error if the cluster has dropped strict time from the job's specification.
 func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
 	if !spec.GetStrictTime() || taken.GetStrictTime() {
 		return nil
@@ -86,7 +86,8 @@ func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
 		Message: "the node runs an earlier release, which does not support strict time; upgrade all nodes first"}
 }
 
-// checkWithdrawals refuses a cluster that has left withdrawals out of a job that asks for final results.
+// checkWithdrawals returns an error if the job asks for final results but the cluster has dropped withdrawals from its
+// specification.
 func (e *Environment) checkWithdrawals(spec, taken *holdfastv1.JobSpec) error {
 	withdraws := func(o *holdfastv1.Operator) bool { return o.GetDefinition().GetWithdraws() }
 	if !e.NeedsWithdrawals || !slices.ContainsFunc(spec.GetOperators(), withdraws) || slices.ContainsFunc(taken.GetOperators(), withdraws) {

@@ -1,7 +1,7 @@
-// Package jsoncodec reads and writes JSON with the results of encoding/json, several times faster.
+// Package jsoncodec reads and writes JSON with the same results as encoding/json, but several times faster.
 //
 // The work is done by github.com/goccy/go-json. encoding/json takes over in the few cases in which that library is known to differ,
-// and whenever it reports an error. Every error therefore comes from encoding/json, and has the type that programs expect.
+// and whenever the library reports an error. Every error therefore comes from encoding/json, and has the type that programs expect.
 package jsoncodec
 
 import (
@@ -56,14 +56,14 @@ func Append[T any](dst []byte, v T) ([]byte, error) {
 	return appendOnHeap(dst, v, json.Marshal)
 }
 
-// encoder writes a value without an allocation, which only the library's interface for streams can do.
+// An `encoder` writes a value without allocating. Only the library's streaming interface can do that.
 type encoder[T any] struct {
 	stream *fast.Encoder
 	value  T
 	out    appender
 }
 
-// appender collects the JSON of a value, without the line break that a stream has after it.
+// appender collects the JSON of a value, without the newline that the stream encoder appends.
 type appender []byte
 
 // Write implements io.Writer.

@@ -11,13 +11,13 @@ import (
 
 // traits records the properties of a type that determine how its values are decoded and encoded.
 type traits struct {
-	// methods is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of its
+	// `methods` is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of its
 	// receiver, so the value must stay in place.
 	methods bool
-	// quoted is set if the type contains a field with the option "string". The library accepts more in the quotes than
+	// `quoted` is set if the type contains a field with the option "string". The library accepts more in the quotes than
 	// encoding/json does, such as "+7".
 	quoted bool
-	// bytes is set if the type contains a []byte. If the field's key appears twice and the second value is null, the library does
+	// `bytes` is set if the type contains a []byte. If the field's key appears twice and the second value is null, the library does
 	// not clear the field.
 	bytes bool
 	// float32 is set if the type contains a float32, or an interface that may hold one. Given two equally short decimals, the

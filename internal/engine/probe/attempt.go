@@ -1,5 +1,5 @@
-// Package probe collects what a program reports about itself: metrics of user code, the time of each function, samples of records, and
-// log lines (docs/protocol.md, section 18).
+// Package probe collects what a program reports about itself: metrics of user code, the time spent in each function, samples of
+// records, and log lines (docs/protocol.md, section 18).
 package probe
 
 import (
@@ -13,16 +13,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Attempt holds the metrics and the times of one attempt of a subtask. It is safe for concurrent use.
+// Attempt holds the metrics and the busy times of one attempt of a subtask. It is safe for concurrent use.
 type Attempt struct {
 	Metrics Registry
 	// Samples belongs to the slot, and outlives the attempt.
 	Samples *Samples
 
 	mu sync.Mutex
-	// times maps the uid of each operator to its busy time.
+	// `times` maps the uid of each operator to its busy time.
 	times map[string]*busyTime
-	// remote holds the reports from the instances of a program in the simple mode.
+	// `remote` holds the reports from the instances of a program in the simple mode.
 	remote []*Remote
 }
 
@@ -37,12 +37,12 @@ func NewAttempt(ctx context.Context, samples *Samples, log *slog.Logger) *Attemp
 
 type observerKey struct{}
 
-// Observe returns a context under which each new attempt is passed to observe. It is for tests of user code.
+// Observe returns a context under which each new attempt is passed to `observe`. The function is meant for tests of user code.
 func Observe(ctx context.Context, observe func(*Attempt)) context.Context {
 	return context.WithValue(ctx, observerKey{}, observe)
 }
 
-// Report adds the times and the metrics to a heartbeat.
+// Report adds the busy times and the metrics to a heartbeat.
 func (a *Attempt) Report(to *holdfastv1.SourceProgress) {
 	to.Metrics, to.MetricsTruncated = a.Metrics.Values()
 	a.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxLines limits the lines that wait for a heartbeat. Beyond it, the oldest lines are dropped.
+// maxLines limits the lines that wait for a heartbeat. Beyond this limit, the oldest lines are dropped.
 const maxLines = 100
 
 // Log holds the log lines that a process has yet to send. It is safe for concurrent use. A nil Log keeps nothing.
@@ -20,7 +20,7 @@ type Log struct {
 	lines []*holdfastv1.LogLine
 }
 
-// Add keeps a line that was written at a time in ms since 1970.
+// Add stores a log line. timeMs is when the line was written, in ms since 1970.
 func (l *Log) Add(timeMs int64, level, text string) {
 	if l == nil {
 		return
@@ -42,14 +42,14 @@ func (l *Log) Take() (lines []*holdfastv1.LogLine) {
 	return lines
 }
 
-// Tee returns a logger that writes to the given logger, and also keeps a copy of each line at level INFO or above that the given
-// logger accepts.
+// Tee returns a logger that writes to the logger `to`. The new logger also stores a copy of each line at level INFO or above that
+// `to` accepts.
 func (l *Log) Tee(to *slog.Logger) *slog.Logger { return slog.New(tee{Handler: to.Handler(), log: l}) }
 
 type tee struct {
 	slog.Handler
 	log *Log
-	// attrs are formatted already, and group is the prefix of further keys.
+	// `attrs` holds the attributes that are already formatted. `group` is the prefix for further keys.
 	attrs, group string
 }
 
@@ -80,7 +80,7 @@ func (t tee) WithGroup(name string) slog.Handler {
 	return t
 }
 
-// format resolves values at every depth, so that a slog.LogValuer hides its secret here too.
+// `format` resolves values at every depth, so that a slog.LogValuer hides its secret here too.
 func (t tee) format(a slog.Attr) (text string) {
 	v := a.Value.Resolve()
 	if v.Kind() != slog.KindGroup {

@@ -19,7 +19,7 @@ type Name struct{ OperatorUID, Group, Name string }
 
 // Registry holds the metrics of an attempt. It is safe for concurrent use, and its zero value is ready to use.
 type Registry struct {
-	// log may be nil.
+	// `log` may be nil.
 	log *slog.Logger
 
 	mu         sync.Mutex
@@ -29,8 +29,8 @@ type Registry struct {
 	truncated  bool
 }
 
-// register returns the metric with a name, and calls the function create if it does not exist yet. A metric beyond the limits
-// works, but is not reported.
+// `register` returns the metric named n, and calls `create` if that metric does not exist yet. A metric beyond the limits works,
+// but is not reported.
 func register[M any](r *Registry, all *map[Name]*M, n Name, create func() *M) *M {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,12 +52,12 @@ func register[M any](r *Registry, all *map[Name]*M, n Name, create func() *M) *M
 	return m
 }
 
-// Counter returns the counter of a name.
+// Counter returns the counter named n.
 func (r *Registry) Counter(n Name) *atomic.Int64 {
 	return register(r, &r.counters, n, func() *atomic.Int64 { return new(atomic.Int64) })
 }
 
-// gauge is a function of user code, and its newest result. The registry's mu guards value.
+// A `gauge` holds a user function and its latest result. The registry's mu guards `value`.
 type gauge struct {
 	read  func() float64
 	value float64
@@ -106,7 +106,7 @@ type Histogram struct {
 	used    bool
 }
 
-// Histogram returns the histogram of a name. It panics if the bounds are invalid.
+// Histogram returns the histogram named n. It panics if the bounds are invalid.
 func (r *Registry) Histogram(n Name, bounds []float64) *Histogram {
 	return register(r, &r.histograms, n, func() *Histogram {
 		if len(bounds) == 0 {
@@ -140,7 +140,8 @@ func (h *Histogram) snapshot() *holdfastv1.Histogram {
 	return proto.CloneOf(&h.buckets)
 }
 
-// Values returns all metrics in no particular order, and whether some are left out. Gauges have the values of the last ReadGauges.
+// Values returns all metrics in no particular order, and whether some are left out. Gauges report the values read by the last
+// ReadGauges.
 func (r *Registry) Values() (all []*holdfastv1.Metric, truncated bool) {
 	add := func(n Name) *holdfastv1.Metric {
 		m := &holdfastv1.Metric{OperatorUid: n.OperatorUID, Group: strings.ToValidUTF8(n.Group, "?"), Name: strings.ToValidUTF8(n.Name, "?")}

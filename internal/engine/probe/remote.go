@@ -14,7 +14,7 @@ type Remote struct {
 	uid     string
 	opened  time.Time
 
-	// The attempt's mu guards the following fields. The field times has an entry for each function.
+	// The attempt's mu guards the following fields. `times` holds one entry for each function.
 	times     []*busyTime
 	functions []*holdfastv1.FunctionTime
 	metrics   []*holdfastv1.Metric

@@ -12,7 +12,7 @@ const (
 	// dropsPerSecond is how many late records are sampled per operator and second. Failed records have a separate quota of the same
 	// size.
 	dropsPerSecond = 5
-	// maxPending limits the samples that wait for a heartbeat. Beyond it, the oldest samples are dropped.
+	// maxPending limits the samples that wait for a heartbeat. Beyond this limit, the oldest samples are dropped.
 	maxPending = 200
 )
 
@@ -24,13 +24,13 @@ type Samples struct {
 	pending []*holdfastv1.RecordSample
 }
 
-// dropped names the late or the failed records of an operator.
+// `dropped` identifies either the late records or the failed records of an operator.
 type dropped struct {
 	kind     holdfastv1.SampleKind
 	operator string
 }
 
-// quota counts the samples taken in one second, which is given in Unix time.
+// A `quota` counts the samples taken during one second. `second` is in Unix time.
 type quota struct{ second, used int64 }
 
 // NewSamples returns an empty Samples.
@@ -38,7 +38,7 @@ func NewSamples() *Samples { return &Samples{taps: map[string]*Tap{}, quotas: ma
 
 // Tap samples what one operator emits.
 type Tap struct {
-	// wanted is the number of records still to be sampled. Changes to the fields wanted and until require samples.mu.
+	// `wanted` is the number of records still to be sampled. Hold samples.mu to change `wanted` or `until`.
 	wanted  atomic.Uint32
 	until   time.Time
 	samples *Samples
@@ -55,7 +55,7 @@ func (s *Samples) Tap(name string) *Tap {
 	return s.taps[name]
 }
 
-// Open asks for the next records, for a limited time.
+// Open starts sampling the next records. The tap closes after the given number of records or when `wait` has passed.
 func (t *Tap) Open(records uint32, wait time.Duration) {
 	t.samples.mu.Lock()
 	defer t.samples.mu.Unlock()
@@ -65,7 +65,7 @@ func (t *Tap) Open(records uint32, wait time.Duration) {
 	}
 }
 
-// left returns the number of records that are still wanted, and closes a tap whose time has run out. The caller holds mu.
+// `left` returns the number of records that are still wanted, and closes a tap whose time has run out. The caller holds mu.
 func (t *Tap) left() uint32 {
 	if t.IsOpen() && time.Now().After(t.until) {
 		t.wanted.Store(0)
@@ -118,7 +118,7 @@ func (s *Samples) Dropped(kind holdfastv1.SampleKind, operator string, describe 
 	}
 }
 
-// add formats a record outside the lock, because that may call user code.
+// `add` stores a sample. It formats the record outside the lock, because formatting may call user code.
 func (s *Samples) add(kind holdfastv1.SampleKind, operator string, r Record) {
 	sample := r.sample()
 	sample.Kind, sample.Operator = kind, operator

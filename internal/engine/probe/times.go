@@ -6,16 +6,16 @@ import (
 )
 
 const (
-	// sampleEvery is a prime number of milliseconds, so that sampling does not keep step with timers of user code.
+	// sampleEvery is a prime number of milliseconds, so that sampling does not fall into step with timers in user code.
 	sampleEvery = 23 * time.Millisecond
 	// rateWindow is the minimum period over which a function's share of the time is computed.
 	rateWindow = 2 * time.Second
 )
 
-// busyTime turns the total time of a function into its share of the last seconds.
+// busyTime converts a function's total running time into the fraction of the last few seconds that the function was busy.
 type busyTime struct {
 	total time.Duration
-	// The field since is when the current window began. The field before is the total at that moment.
+	// `since` is when the current window began. `before` is the total at that moment.
 	since  time.Time
 	before time.Duration
 	// msPerSecond is the share in the last window.
@@ -30,15 +30,15 @@ func (b *busyTime) rate(now time.Time) uint32 {
 	return b.msPerSecond
 }
 
-// sampler has the attempts that are sampled. One goroutine serves them all, so that many idle subtasks cause few wake-ups.
+// `sampler` holds the attempts that are sampled. One goroutine serves them all, so that many idle subtasks cause few wake-ups.
 var sampler = struct {
 	sync.Mutex
 	attempts map[*Attempt]func() string
 	running  bool
 }{attempts: map[*Attempt]func() string{}}
 
-// StartSampling measures the time of the operators with these uids, until StopSampling. Another goroutine calls the function
-// current, which returns the uid of the operator that is running, or "".
+// StartSampling measures the time spent in the given operators, until StopSampling is called. Another goroutine calls `current`,
+// which returns the uid of the running operator, or "".
 func (a *Attempt) StartSampling(uids []string, current func() string) {
 	a.mu.Lock()
 	for _, uid := range uids {
@@ -61,7 +61,7 @@ func (a *Attempt) StopSampling() {
 	delete(sampler.attempts, a)
 }
 
-// sample takes samples for as long as any attempt is registered. Each sample represents the time since the previous one.
+// `sample` takes samples for as long as any attempt is registered. Each sample represents the time since the previous one.
 func sample() {
 	for last, running := time.Now(), true; running; {
 		time.Sleep(sampleEvery)

@@ -18,14 +18,15 @@ import (
 type Wait struct {
 	// Longest is the maximum wait in wall-clock time. If it is 0, there is no limit.
 	Longest time.Duration
-	// ForSink is set before a sink that appends. The longest wait is then the job's max-idle-lag, and requested results pass at once.
+	// ForSink is set if the operator precedes an append-only sink. The longest wait is then the job's max-idle-lag, and requested
+	// results pass through immediately.
 	ForSink bool
 }
 
 const defaultMaxIdleLag = 5 * time.Minute
 
-// Final adds an operator that passes each value on once, when it can no longer be withdrawn (rule U5). The function codec returns
-// the codec in which it stores provisional values.
+// Final adds an operator that emits each value once, when the value can no longer be withdrawn (rule U5). `codec` returns the codec
+// with which the operator stores provisional values.
 func Final[T any](s *chain.Stream[T], uid string, wait Wait, codec func(*chain.Operator) (statecodec.Codec[T], error)) *chain.Stream[T] {
 	if wait.Longest < 0 || wait.Longest%time.Millisecond != 0 {
 		s.Graph.Problem(fmt.Errorf("the longest wait of operator %q must be whole milliseconds and not negative, got %s", uid, wait.Longest))
@@ -46,14 +47,14 @@ func Final[T any](s *chain.Stream[T], uid string, wait Wait, codec func(*chain.O
 const (
 	// passedOn marks a value that was emitted because its maximum wait expired. No data follows this flag.
 	passedOn = 1
-	// revises is set if an earlier version was passed on.
+	// `revises` is set if an earlier version of the value was emitted.
 	revises = 2
 )
 
 // waitTimers is the prefix of a timer's name. The rest of the name is the timestamp of the values whose maximum wait has expired.
 const waitTimers = "wait:"
 
-// holding is the function of the operator that Final adds.
+// `holding` implements the operator that Final adds.
 type holding[T any] struct {
 	graph    *chain.Graph
 	wait     Wait
@@ -109,7 +110,7 @@ func (h *holding[T]) take(v T) error {
 	return h.passOn(v, at, flags)
 }
 
-// hold stores a value, and reports whether there was room.
+// `hold` stores a value, and reports whether there was room.
 func (h *holding[T]) hold(a *Admission, flags byte, v T) (bool, error) {
 	data, err := h.codec.Encode([]byte{flags}, v)
 	if err != nil {
@@ -159,7 +160,7 @@ func (h *holding[T]) onTimer(f chain.Firing) error {
 	return nil
 }
 
-// endWait emits the values with one timestamp although they are still provisional, and records that they were emitted.
+// endWait emits the held values of one timestamp, even though they are still provisional. It records that they were emitted.
 func (h *holding[T]) endWait(name string) error {
 	at, err := strconv.ParseInt(name, 10, 64)
 	if err != nil {
@@ -177,7 +178,7 @@ func (h *holding[T]) endWait(name string) error {
 	return h.release(held)
 }
 
-// release emits held values. Each value is a unit that can fail separately.
+// `release` emits held values. Each value is a unit that can fail separately.
 func (h *holding[T]) release(held []Input) error {
 	for _, in := range held {
 		if in.Data[0] == passedOn {

@@ -14,31 +14,30 @@ import (
 	"github.com/holdfast-io/holdfast/internal/stamp"
 )
 
-// Prefixes of the names of timers that follow data time. inputTimers is followed by an origin in hexadecimal, and its timer fires
-// when that origin's inputs are final. dropTimers is followed by TIME:ORIGIN:VERSION, and its timer removes withdrawn inputs at the
-// end of the batch.
+// Name prefixes of the data-time timers. inputTimers is followed by an origin in hexadecimal. Such a timer fires when that origin's
+// inputs are final. dropTimers is followed by TIME:ORIGIN:VERSION. Such a timer removes withdrawn inputs at the end of the batch.
 const inputTimers, dropTimers = "input:", "drop:"
 
-// index maps each origin to the keys of the subtask that have inputs from it. It is needed because a withdrawal has no key. The
-// index is not stored. Each attempt rebuilds it from the timers of the inputs, so it is also correct after a rescale. It may list
+// An `index` maps each origin to the subtask's keys that hold inputs from that origin. The index is needed because a withdrawal has
+// no key. It is not stored. Each attempt rebuilds it from the inputs' timers, so it is also correct after a rescale. It may list
 // keys whose inputs are already gone.
 type index struct {
 	op      *chain.Operator
 	loaded  bool
 	holders map[stamp.Origin][]holder
-	// latest is the highest time of any holder.
+	// `latest` is the highest timestamp of any holder.
 	latest int64
 	// purgeAt is the number of origins at which the index forgets the origins that are final.
 	purgeAt int
-	// The field bytes holds the approximate size in state of the inputs with each timestamp. The field used is the sum of those
+	// `bytes` maps each timestamp to the approximate state size of the inputs with that timestamp. `used` is the sum of those
 	// sizes.
 	bytes map[int64]int
 	used  int
-	// freedThrough is the time up to which the sizes of final inputs have been removed from the field bytes.
+	// freedThrough is the time up to which the sizes of final inputs have been removed from the field `bytes`.
 	freedThrough int64
 }
 
-// holder is a key that has inputs with a timestamp.
+// A `holder` identifies a key that holds inputs with a particular timestamp.
 type holder struct {
 	group uint32
 	key   string
@@ -47,7 +46,7 @@ type holder struct {
 
 const firstPurge = 1024
 
-// inputBytes is the overhead in state of an input or its timer, in addition to the key and the data.
+// inputBytes is the number of bytes that an input or its timer occupies in state, not counting the key and the data.
 const inputBytes = 96
 
 func newIndex(op *chain.Operator) *index {
@@ -75,7 +74,7 @@ func (x *index) isEmpty() (bool, error) {
 	return x.latest <= x.op.Time.Passed, err
 }
 
-// add notes that the current key has inputs of an origin, and sets their timer.
+// `add` records that the current key holds inputs from the given origin, and sets the timer for those inputs.
 func (x *index) add(origin stamp.Origin, at int64) error {
 	if len(x.holders) >= x.purgeAt {
 		x.purge()
@@ -84,7 +83,7 @@ func (x *index) add(origin stamp.Origin, at int64) error {
 	return x.op.Time.Set(slot.DataTime, at, inputTimers+hex.EncodeToString(origin[:]), true)
 }
 
-// remove is the opposite of add.
+// `remove` undoes the effect of `add`.
 func (x *index) remove(origin stamp.Origin, at int64) error {
 	h := x.current(at)
 	x.op.Undo(func() { x.note(origin, h) })
@@ -92,7 +91,7 @@ func (x *index) remove(origin stamp.Origin, at int64) error {
 	return x.op.Time.Set(slot.DataTime, at, inputTimers+hex.EncodeToString(origin[:]), false)
 }
 
-// count adds bytes, which may be negative, to the size of the inputs with a timestamp.
+// `count` adds `bytes`, which may be negative, to the size of the inputs with timestamp `at`.
 func (x *index) count(at int64, bytes int) {
 	x.bytes[at] += bytes
 	x.used += bytes
@@ -134,8 +133,8 @@ func (x *index) purge() {
 	x.purgeAt = max(firstPurge, 2*len(x.holders))
 }
 
-// withdraw sets a timer for each key that has inputs of the withdrawn origin. It uses timers because their states are fetched in
-// one request, and because checkpoints include them.
+// `withdraw` sets a timer for each key that holds inputs from the withdrawn origin. It uses timers because the states of their keys
+// are fetched in one request, and because checkpoints include timers.
 func (x *index) withdraw(w chain.Withdrawal) error {
 	if err := x.load(); err != nil {
 		return err

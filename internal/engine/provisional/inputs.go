@@ -19,7 +19,8 @@ import (
 //	key:   time with its sign bit flipped, 8 bytes | origin, 16 bytes | number among the inputs of the origin, 4 bytes
 //	value: version, 8 bytes | with number 0, how many inputs the origin has, 4 bytes | data
 //
-// All inputs of an origin have the same version. The entry overflowKey has the latest time of an input for which there was no room.
+// All inputs of an origin have the same version. The entry overflowKey holds the latest timestamp of an input for which there was
+// no room.
 const InputsState = "provisional-inputs"
 
 const keyBytes, headBytes = 8 + len(stamp.Origin{}) + 4, 8 + 4
@@ -66,7 +67,8 @@ type Inputs struct {
 	index  *index
 }
 
-// OpenInputs declares the state. An operator that gets no provisional values has it only if an earlier version of the program had it.
+// OpenInputs declares the state for provisional inputs. An operator that receives no provisional values has this state only if an
+// earlier version of the program had it.
 func OpenInputs(op *chain.Operator) (*Inputs, error) {
 	p := &Inputs{op: op}
 	if !op.KnowsWithdrawals() || op.Runtime != nil && !op.Runtime.HasState(op.UID, InputsState) {
@@ -84,7 +86,7 @@ func OpenInputs(op *chain.Operator) (*Inputs, error) {
 	return p, nil
 }
 
-// Exist reports whether the operator has the state, and so may have provisional inputs.
+// Exist reports whether the operator has the state for provisional inputs, and so may have provisional inputs.
 func (p *Inputs) Exist() bool { return p.index != nil }
 
 // Expected reports whether the operator can get provisional values in this attempt.
@@ -92,7 +94,7 @@ func (p *Inputs) Expected() bool {
 	return p.index != nil && p.op.Runtime.Withdraws() && p.op.Node.HasProvisionalInput()
 }
 
-// Admission says what an operator is to do with the current value.
+// Admission says what an operator must do with the current value.
 type Admission struct {
 	// Outdated is set if a newer version has already arrived. The value must be ignored.
 	Outdated bool
@@ -100,15 +102,15 @@ type Admission struct {
 	Late bool
 	// Provisional is set if the value must be stored separately. Otherwise it is treated as final.
 	Provisional bool
-	// Replaced are the inputs of older versions, which have been removed.
+	// Replaced lists the inputs of older versions, which have been removed.
 	Replaced []Input
 
 	input Input
-	// The field first is the input with the number 0 of the same version, unless the value is itself that input.
+	// `first` is input number 0 of the same version. It is nil if the current value is itself that input.
 	first *Input
 }
 
-// Admit decides from its label how to treat the current value. The value is final once data time has reached the given time.
+// Admit decides how to treat the current value, based on the value's label. The value is final once data time reaches `at`.
 func (p *Inputs) Admit(at int64) (a Admission, err error) {
 	label := p.op.Task.Label()
 	s := label.GetStamp()
@@ -134,7 +136,8 @@ func (p *Inputs) Admit(at int64) (a Admission, err error) {
 	return a, err
 }
 
-// Keep stores a provisional value that has been admitted. If the state has no room, it reports false, and the value counts as final.
+// Keep stores a provisional value that has been admitted. If the state has no room, Keep returns false, and the value counts as
+// final.
 func (p *Inputs) Keep(a *Admission, data []byte) (kept bool, err error) {
 	a.input.Data = data
 	key, value := a.input.key(), a.input.value()
@@ -154,7 +157,7 @@ func (p *Inputs) Keep(a *Admission, data []byte) (kept bool, err error) {
 		p.index.count(a.input.Time, inputBytes+len(p.op.Key)+len(data))
 	}
 	switch err := p.values.Put(key, value); {
-	case err != nil, len(a.Replaced) > 0: // the index has the key already
+	case err != nil, len(a.Replaced) > 0: // the index already lists the key
 		return true, err
 	case a.first != nil:
 		a.first.count++
@@ -163,7 +166,7 @@ func (p *Inputs) Keep(a *Admission, data []byte) (kept bool, err error) {
 	return true, p.index.add(a.input.Origin, a.input.Time)
 }
 
-// overflow notes that an input was taken as final, so that its later versions are not counted as well.
+// `overflow` records that an input was treated as final, so that later versions of the input are not counted again.
 func (p *Inputs) overflow(at int64) error {
 	p.op.Runtime.Notice(p.op.UID, "no-room-for-provisional", "the state is near a limit, so provisional results from upstream are taken as final, and their later "+
 		"changes count as late. Use a state backend with more room (state.backend.type: rocksdb), or less lateness and fewer early results")
@@ -185,7 +188,8 @@ func (p *Inputs) overflowTime() (int64, error) {
 	return int64(binary.BigEndian.Uint64(b)), nil
 }
 
-// keysBetween returns up to most keys of the inputs from one time to another, both included.
+// keysBetween returns the map keys of the inputs with timestamps between `from` and `to`, inclusive. It returns at most `most`
+// keys.
 func (p *Inputs) keysBetween(from, to int64, most int) (keys []string, err error) {
 	if empty, err := p.index.isEmpty(); empty || err != nil {
 		return nil, err
@@ -203,7 +207,7 @@ func (p *Inputs) keysBetween(from, to int64, most int) (keys []string, err error
 	return keys, nil
 }
 
-// get returns the stored input that has the same time, origin and number as the given input, or nil.
+// `get` returns the stored input that has the same time, origin and number as the given input, or nil.
 func (p *Inputs) get(in Input) (*Input, error) {
 	if err := p.index.load(); err != nil {
 		return nil, err
@@ -261,7 +265,7 @@ func (p *Inputs) remove(inputs []Input) error {
 	return nil
 }
 
-// Between returns the inputs from one time to another, both included, in the order of their times.
+// Between returns the inputs with timestamps between `from` and `to`, inclusive, in timestamp order.
 func (p *Inputs) Between(from, to int64) ([]Input, error) {
 	if p.index == nil {
 		return nil, nil
@@ -273,7 +277,7 @@ func (p *Inputs) Between(from, to int64) ([]Input, error) {
 	return p.read(keys)
 }
 
-// FirstTime returns the earliest time that has an input, from one time to another, both included.
+// FirstTime returns the earliest input timestamp between `from` and `to`, inclusive.
 func (p *Inputs) FirstTime(from, to int64) (at int64, found bool, err error) {
 	if p.index == nil {
 		return 0, false, nil
@@ -285,7 +289,7 @@ func (p *Inputs) FirstTime(from, to int64) (at int64, found bool, err error) {
 	return timeOf(keys[0]), true, nil
 }
 
-// Times returns the times that have inputs, in order.
+// Times returns the timestamps that have inputs, in order.
 func (p *Inputs) Times() (times []int64, err error) {
 	for from := int64(math.MinInt64); p.index != nil; {
 		keys, err := p.keysBetween(from, math.MaxInt64-1, 1)
@@ -307,7 +311,7 @@ func (p *Inputs) Any() (bool, error) {
 	return len(keys) > 0, err
 }
 
-// Count returns about how many inputs the key has.
+// Count returns the approximate number of inputs that the key holds.
 func (p *Inputs) Count() (int, error) {
 	if p.index == nil {
 		return 0, nil
@@ -319,7 +323,7 @@ func (p *Inputs) Count() (int, error) {
 	return e.MapLen(), nil
 }
 
-// Replace changes the data of an input that is kept.
+// Replace changes the data of a stored input.
 func (p *Inputs) Replace(in Input, data []byte) error {
 	in.Data = data
 	return p.values.Put(in.key(), in.value())
@@ -341,8 +345,8 @@ func IsInputTimer(t chain.Timer) bool {
 	return t.TimeDomain == slot.DataTime && (strings.HasPrefix(t.Name, inputTimers) || strings.HasPrefix(t.Name, dropTimers))
 }
 
-// OnTimer must be called first for each timer of the operator. It removes and returns the inputs that the timer withdraws, or else those
-// that are final by the timer's time.
+// OnTimer must be called first for each timer of the operator. It removes and returns the inputs that the timer withdraws, or else
+// the inputs that are final by the timer's time.
 func (p *Inputs) OnTimer(t chain.Timer) (withdrawn, final []Input, err error) {
 	if p.index == nil {
 		return nil, nil, nil

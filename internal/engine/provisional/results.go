@@ -31,12 +31,12 @@ func OpenResults(op *chain.Operator) *Results {
 // Stamps reports whether any operator downstream needs stamps.
 func (r *Results) Stamps() bool { return r.stamps }
 
-// MayChange reports whether a first result with a timestamp needs a stamp, because the operator may still change it.
+// MayChange reports whether a first result with timestamp `at` needs a stamp, because the operator may still change that result.
 func (r *Results) MayChange(at int64) bool {
 	return r.stamps && min(at, math.MaxInt64-r.ownLag)+r.ownLag > r.op.Time.FinalThrough
 }
 
-// CanStamp reports whether a result with a timestamp can get a stamp.
+// CanStamp reports whether a result with timestamp `at` can get a stamp.
 func (r *Results) CanStamp(at int64) bool { return r.stamps && at > r.unstampedThrough }
 
 // Label returns the label for the next version of a result of the current key.
@@ -53,14 +53,15 @@ func (r *Results) next(place stamp.Place) stamp.Stamp {
 // Begin must be called before each record or timer. It discards the withdrawals left by a record or timer that failed.
 func (r *Results) Begin() { r.stale = r.stale[:0] }
 
-// Withdraw retracts all results that the current key has emitted for a place. End emits the withdrawal, after any replacement.
+// Withdraw retracts all results that the current key has emitted for the given place. End emits the withdrawal, after any
+// replacement.
 func (r *Results) Withdraw(place stamp.Place, at int64) {
 	if r.CanStamp(at) {
 		r.stale = append(r.stale, chain.Withdrawal{Stamp: r.next(place), Time: at})
 	}
 }
 
-// End emits the withdrawals since Begin.
+// End emits the withdrawals that were made since the last call to Begin.
 func (r *Results) End() error {
 	stale := r.stale
 	r.stale = r.stale[:0]

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
-// NeedsFinal reports whether a sink could receive provisional values that it cannot withdraw. Such a sink needs an operator before
-// it that holds values until they are final (rule U6).
+// NeedsFinal reports whether a sink could receive provisional values that it cannot withdraw. Such a sink must be preceded by an
+// operator that holds values until they are final (rule U6).
 func NeedsFinal[T any](s *chain.Stream[T], to sink.Sink) bool {
 	return chain.Appends(to) && s.MayBeProvisional()
 }

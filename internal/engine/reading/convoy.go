@@ -25,11 +25,11 @@ type Convoy struct {
 type convoyMember struct {
 	convoy *Convoy
 	source string
-	// time is the timestamp of the reader's newest record, or 0 if the reader has no backlog.
+	// `time` is the timestamp of the reader's newest record, or 0 if the reader has no backlog.
 	time    int64
 	records int
-	// While this reader is ahead, it waits for the reader in the field follows. The field due is the total number of records that
-	// the other reader must have read before this one continues.
+	// While this reader is ahead, it waits for the reader in `follows`. `due` is the total number of records that the other reader
+	// must have read before this reader continues.
 	follows *convoyMember
 	due     int
 	wake    chan struct{}
@@ -65,8 +65,8 @@ func (m *convoyMember) moveTo(ms int64) {
 	}
 }
 
-// wait blocks until a batch may be processed. The parameters first and last are the timestamps of its first and last record, or 0
-// if the reader has no backlog.
+// `wait` blocks until a batch may be processed. `first` and `last` are the timestamps of the batch's first and last record, or 0 if
+// the reader has no backlog.
 func (m *convoyMember) wait(ctx context.Context, records int, first, last int64) {
 	c := m.convoy
 	c.mu.Lock()

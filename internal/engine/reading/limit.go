@@ -3,19 +3,18 @@ package reading
 import "time"
 
 const (
-	// batchTime is the target for the longest time that the job spends on one batch of a stateful source, because such a batch
-	// delays checkpoints.
+	// batchTime is the longest that the job should spend on one batch of a stateful source. Such a batch delays checkpoints.
 	batchTime = time.Second
-	// leastRecords is the lowest limit on the records of a poll.
+	// leastRecords is the lowest value of the limit on records per poll.
 	leastRecords = 16
 )
 
-// pollLimit is the limit on the records of the next poll.
+// pollLimit limits the number of records in the next poll.
 type pollLimit struct {
 	most int
-	// adapts is set if the limit follows the speed of the job. Otherwise the limit is fixed at its maximum.
+	// `adapts` is set if the limit follows the speed of the job. Otherwise the limit is fixed at its maximum.
 	adapts bool
-	// current is the limit of the last poll. That poll returned lastRecords records at the time lastAt.
+	// `current` is the limit of the last poll. That poll returned lastRecords records at the time lastAt.
 	current, lastRecords int
 	lastAt               time.Time
 }
@@ -25,7 +24,7 @@ func (l *pollLimit) polled(records int, at time.Time) {
 	l.lastAt = at
 }
 
-// next returns the limit for a poll that begins now. The time since the last poll includes back-pressure.
+// `next` returns the limit for a poll that begins now. The time since the last poll includes back-pressure.
 func (l *pollLimit) next() int {
 	if !l.adapts {
 		return l.most

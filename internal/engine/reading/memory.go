@@ -8,7 +8,7 @@ import (
 // recordCopies is the approximate number of copies that a node makes of a record between its reader and the program.
 const recordCopies = 3
 
-// charge waits until the memory budget has room for the largest record of a batch. It fails if the job can never fit into the
+// `charge` waits until the memory budget has room for the largest record of a batch. It fails if the job can never fit into the
 // node's memory.
 func (r *Reader) charge(b *source.Batch) error {
 	memory := r.options.Memory

@@ -45,8 +45,8 @@ func (s OpenSource) HighWatermarks() []int64 {
 	return nil
 }
 
-// RecentEnds is HighWatermarks without the ends that may be out of date. The result watched reports whether the ends may change
-// although nothing is read.
+// RecentEnds is like HighWatermarks, but omits the ends that may be out of date. The result `watched` reports whether the ends may
+// change even while nothing is read.
 func (s OpenSource) RecentEnds(since time.Time) (ends []int64, watched bool) {
 	if r, ok := s.connector.(source.EndWatcher); ok {
 		return r.RecentEnds([]int64{}, since), true

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// originalRecords is how many records are read again at a time. A failed record often has others close to it.
+	// originalRecords is how many records are read again at a time. A failed record often has other failed records nearby.
 	originalRecords = 512
 	// originalWithin is the timeout of one try to read those records.
 	originalWithin = 5 * time.Second
@@ -34,7 +34,8 @@ type Originals struct {
 	batch  source.Batch
 }
 
-// Find returns a record, which is valid until the next call. The result found is false if the source no longer has it.
+// Find returns the record at the given address. The record is valid until the next call. `found` is false if the source no longer
+// holds the record.
 func (o *Originals) Find(ctx context.Context, src source.Source, at Address, log *slog.Logger) (r source.Record, found bool, err error) {
 	if _, stateful := src.(source.Stateful); stateful {
 		return r, false, nil // an offset is not enough to find its record
@@ -68,7 +69,7 @@ func (o *Originals) cached(at Address) (r source.Record, found bool) {
 	return r, false
 }
 
-// read reads one batch from a range of offsets that starts at the address.
+// `read` reads one batch from a range of offsets that starts at the given address.
 func (o *Originals) read(ctx context.Context, src source.Source, at Address, records int64, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, originalWithin)
 	defer cancel()

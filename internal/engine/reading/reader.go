@@ -17,9 +17,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Options say how a Reader reads.
+// Options configures a Reader.
 type Options struct {
-	// Open is passed to the source. The Reader sets its Notice.
+	// Open holds the options that are passed to the source. The Reader sets their Notice field.
 	Open source.OpenOptions
 	// MostRecords is the limit on the records of one poll.
 	MostRecords int
@@ -39,7 +39,7 @@ type Step struct {
 	Batch source.Batch
 	// Ends are the positions after the batch.
 	Ends []source.Position
-	// State and Listing are those of a stateful source after the batch.
+	// State and Listing hold a stateful source's state and listing after the batch.
 	State   [][]byte
 	Listing source.Listing
 	Notices []*holdfastv1.Notice
@@ -51,21 +51,21 @@ type Step struct {
 type Reader struct {
 	source  source.Source
 	options Options
-	// opened is nil until the source is open.
+	// `opened` is nil until the source is open.
 	opened source.Reader
-	// member is nil if the reader is in no convoy.
+	// `member` is nil if the reader does not belong to a convoy.
 	member *convoyMember
 	limit  pollLimit
-	// ends are the positions after the last step, and notices are those that no step has reported yet.
+	// `ends` holds the positions after the last step. `notices` holds the notices that no step has reported yet.
 	ends    []source.Position
 	notices []*holdfastv1.Notice
-	// topics holds the topic of each split that the connector has been given. The field splits is the number of those splits, for
-	// other goroutines to read.
+	// `topics` holds the topic of each split that the connector has been given. `splits` is the number of those splits, for other
+	// goroutines to read.
 	topics []string
 	splits atomic.Int32
 
 	mu sync.Mutex
-	// added are the splits that the connector has not been given yet.
+	// `added` holds the splits that the connector has not been given yet.
 	added []source.Split
 }
 
@@ -82,7 +82,7 @@ func NewReader(src source.Source, options Options) *Reader {
 	return r
 }
 
-// Open opens the source. The step has no records, but says where the splits begin.
+// Open opens the source. The returned step holds no records, but says where the splits begin.
 func (r *Reader) Open(ctx context.Context) Step {
 	opened, err := r.source.Open(ctx, r.options.Open)
 	if err != nil {
@@ -125,7 +125,7 @@ func (r *Reader) Poll(ctx context.Context, step *Step) {
 	r.limit.polled(step.Batch.Len(), time.Now())
 }
 
-// state returns the state of a stateful source, and nil for any other.
+// `state` returns the state of a stateful source. It returns nil for any other source.
 func (r *Reader) state() [][]byte {
 	if !r.options.Stateful {
 		return nil
@@ -145,7 +145,7 @@ func (r *Reader) dropRepeats(b *source.Batch) {
 // backlogBytes is the batch size at which a reader is assumed to have a backlog, even if the batch has few records.
 const backlogBytes = 1 << 20
 
-// keepPace delays a batch of a backlog that is ahead of the source's other readers.
+// keepPace delays a backlog batch if this reader is ahead of the source's other readers.
 func (r *Reader) keepPace(ctx context.Context, b *source.Batch, limit int) {
 	if r.member == nil {
 		return
@@ -157,7 +157,7 @@ func (r *Reader) keepPace(ctx context.Context, b *source.Batch, limit int) {
 	r.member.wait(ctx, b.Len(), min(first, last), max(first, last))
 }
 
-// AddSplits gives the reader more splits, which it reads from its next poll on.
+// AddSplits gives the reader more splits. The reader starts reading them at its next poll.
 func (r *Reader) AddSplits(splits []source.Split) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,4 +1,4 @@
-// Package readprogress computes from a job's description how much of its files the job has read.
+// Package readprogress uses a job's description to compute how much of the input files the job has read.
 package readprogress
 
 import (
@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// AllBounded reports whether all sources of a job are connectors of the nodes, other than Kafka, that end by themselves.
+// AllBounded reports whether every source of a job is a bounded node-side connector other than Kafka.
 func AllBounded(spec *holdfastv1.JobSpec) bool {
 	for _, o := range spec.GetOperators() {
 		if s := o.GetSource(); s != nil && (!traits.OfSource(s).GetBounded() || traits.OfSource(s).GetReadsTopics()) {

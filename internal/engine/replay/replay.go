@@ -1,4 +1,5 @@
-// Package replay decides whether a job takes the copy of a record that `holdfast dead-letters replay` has written (docs/protocol.md, 8.8).
+// Package replay decides whether a job accepts the copy of a record that `holdfast dead-letters replay` has written
+// (docs/protocol.md, 8.8).
 package replay
 
 import (
@@ -39,7 +40,7 @@ func (c Copy) Bytes() []byte {
 	return fmt.Appendf(nil, "%s %d %d %s %s", c.Topic, c.Partition, c.Offset, c.Reading, c.To)
 }
 
-// LastReading returns the index of the newest reading that began at or before a record, or -1.
+// LastReading returns the index of the newest reading that began at or before the given record, or -1.
 func LastReading(readings []*holdfastv1.Reading, topic string, partition uint32, offset int64) int {
 	for i, r := range slices.Backward(readings) {
 		for _, s := range r.GetStarts() {
@@ -51,7 +52,8 @@ func LastReading(readings []*holdfastv1.Reading, topic string, partition uint32,
 	return -1
 }
 
-// Repeats reports whether a record of a topic, with this value of [Header], is a copy whose original the job reads itself.
+// Repeats reports whether a record is a replayed copy of a record that the job also reads directly. `topic` is the record's topic,
+// and `header` is the value of its [Header].
 func Repeats(readings []*holdfastv1.Reading, topic string, header []byte) bool {
 	var c Copy
 	if _, err := fmt.Sscan(string(header), &c.Topic, &c.Partition, &c.Offset, &c.Reading, &c.To); err != nil || c.To != topic {

@@ -18,30 +18,30 @@ import (
 const keyAccumulatorBytes = 1 << 20
 
 // windowAccumulators stores the contents of sliding and count windows as one accumulator per window (docs/simple-mode.md, S21).
-// Unlike a remoteFold, it never merges accumulators. New values wait until the operator's queue is empty. Then a single call to the
-// program adds each value to all of its windows.
+// Unlike a remoteFold, it never merges accumulators. New values wait until the operator's queue is empty. A single call to the
+// program then adds each value to all of its windows.
 //
-// It uses the same states as windows that store their values, plus one more, so it can take over such windows. A key keeps storing
-// its values until all its windows have closed if those windows were opened without accumulators, or if the program cannot add the
-// values.
+// windowAccumulators uses the same states as windows that store their values, plus one more, so it can take over such windows. In
+// two cases, a key keeps storing its values until all its windows have closed: if those windows were opened without accumulators,
+// or if the program cannot add the values.
 type windowAccumulators struct {
 	remoteContents
 	how    *Accumulators
 	typ    string
 	listed window.Listed[Row]
-	// aligned is nil for count windows.
+	// `aligned` is nil for count windows.
 	aligned *window.Aligned
-	// index says which of the operator's states holds the accumulators.
+	// `index` says which of the operator's states holds the accumulators.
 	index   int
 	waiting []newValue
 	keys    []openKey
 	byEntry map[workingcopy.Entry]int
-	// The field called lists the waiting values that the current call sends, and the field made holds the program's answer.
+	// `called` lists the waiting values that the current call sends. `made` holds the program's answer.
 	called  []int
 	made    [][]byte
 	scratch []byte
-	// The field current holds the accumulators of a key without waiting values. The field copied holds the accumulators of keys
-	// with waiting values, as they were read from state.
+	// `current` holds the accumulators of a key without waiting values. `copied` holds the accumulators of keys with waiting
+	// values, as they were read from state.
 	current storedAccumulators
 	copied  []byte
 }
@@ -50,11 +50,11 @@ type windowAccumulators struct {
 type newValue struct {
 	waitingValue
 	key int
-	// number is its position among the values of its slice.
+	// `number` is the value's position among the values of its slice.
 	number uint64
-	// The fields from and to are the starts of the first and the last window that contain the value.
+	// `from` and `to` are the starts of the first and the last window that contain the value.
 	from, to int64
-	// dropped is set once all windows of the value have emitted their results.
+	// `dropped` is set once all windows of the value have emitted their results.
 	dropped bool
 }
 
@@ -62,12 +62,12 @@ type newValue struct {
 type openKey struct {
 	entries []workingcopy.Entry
 	storedAccumulators
-	// The fields first and last are the indexes of the key's first and last waiting value, not counting dropped values. The field
-	// first is -1 if there is none.
+	// `first` and `last` are the indexes of the key's first and last waiting value, not counting dropped values. `first` is -1 if
+	// no value is waiting.
 	first, last int
-	// dropped is the position before which its windows have been dropped.
+	// `dropped` is the position before which the key's windows have been dropped.
 	dropped int64
-	// offset is the index of its first accumulator in the current call.
+	// `offset` is the index of the key's first accumulator in the current call.
 	offset int
 }
 
@@ -132,7 +132,7 @@ func (w *windowAccumulators) inOneSlice(a, b int64) bool {
 	return slice.Start <= b && b < slice.End
 }
 
-// currentKey returns the index of the current key in keys. It adds the key if necessary.
+// currentKey returns the index of the current key in `keys`. It adds the key if necessary.
 func (w *windowAccumulators) currentKey() (int, error) {
 	entries := w.stored.Op.Current
 	if i, found := w.byEntry[entries[w.index]]; found {
@@ -148,8 +148,8 @@ func (w *windowAccumulators) currentKey() (int, error) {
 	return len(w.keys) - 1, nil
 }
 
-// read reads the accumulators of the current key. A key that has open windows but no accumulators is marked as storing its values.
-// Unless the flag copied is set, the accumulators are valid only until the working copy changes.
+// `read` reads the accumulators of the current key. A key that has open windows but no accumulators is marked as storing its
+// values. Unless `copied` is set, the accumulators are valid only until the working copy changes.
 func (w *windowAccumulators) read(into *storedAccumulators, copied bool) error {
 	op := w.stored.Op
 	e, err := op.Entry(w.index)
@@ -172,7 +172,7 @@ func (w *windowAccumulators) read(into *storedAccumulators, copied bool) error {
 	return nil
 }
 
-// write stores the accumulators of the current key.
+// `write` stores the accumulators of the current key.
 func (w *windowAccumulators) write(s *storedAccumulators) {
 	e := w.stored.Op.Current[w.index]
 	if len(s.windows) == 0 && !s.storesValues {
@@ -183,7 +183,7 @@ func (w *windowAccumulators) write(s *storedAccumulators) {
 	e.Put(w.scratch)
 }
 
-// state returns the accumulators of the current key, and its openKey if it has waiting values.
+// `state` returns the accumulators of the current key. If the key has waiting values, `state` also returns its openKey.
 func (w *windowAccumulators) state() (*storedAccumulators, *openKey, error) {
 	if i, found := w.byEntry[w.stored.Op.Current[w.index]]; found {
 		return &w.keys[i].storedAccumulators, &w.keys[i], nil
@@ -191,7 +191,7 @@ func (w *windowAccumulators) state() (*storedAccumulators, *openKey, error) {
 	return &w.current, nil, w.read(&w.current, false)
 }
 
-// windowsOf returns the starts of the first and the last window that contain a position.
+// windowsOf returns the starts of the first and the last window that contain the given position.
 func (w *windowAccumulators) windowsOf(place int64) (from, to int64) {
 	if w.aligned != nil {
 		last, _ := w.aligned.LastOf(place)
@@ -201,7 +201,7 @@ func (w *windowAccumulators) windowsOf(place int64) (from, to int64) {
 	return (place/slide+1)*slide - size, (place+size)/slide*slide - size
 }
 
-// following returns the start of the next window.
+// `following` returns the start of the window after the one that begins at `start`.
 func (w *windowAccumulators) following(start int64) int64 {
 	switch {
 	case w.aligned == nil:
@@ -216,7 +216,8 @@ func (w *windowAccumulators) Merge(dst []byte, parts []window.Part) ([]byte, err
 	return w.listed.Merge(dst, parts)
 }
 
-// Result returns the accumulator of a window with its stored, waiting and provisional values, so that a result needs no call of its own.
+// Result returns a window's accumulator together with the window's stored, waiting and provisional values, so that a result needs
+// no separate call to the program.
 func (w *windowAccumulators) Result(parts []window.Part, inputs []provisional.Input, from, to int64) (c windowContent, err error) {
 	s, k, err := w.state()
 	if err != nil {
@@ -272,7 +273,7 @@ func (w *windowAccumulators) Drop(from, to int64) error {
 	return nil
 }
 
-// dropWaiting drops the waiting values of a key before a position. Only count windows close while values wait.
+// dropWaiting drops the waiting values of k that precede position `to`. Only count windows close while values wait.
 func (w *windowAccumulators) dropWaiting(k *openKey, to int64) {
 	for k.dropped = to; k.first >= 0 && w.waiting[k.first].place < to; {
 		v := &w.waiting[k.first]
@@ -417,7 +418,7 @@ func (w *windowAccumulators) addRow(i int) {
 	w.batch.Rows, w.batch.Times, w.called = append(w.batch.Rows, Row{Value: w.waiting[i].value}), append(w.batch.Times, 0), append(w.called, i)
 }
 
-// call sends the prepared call to the program, unless it has no rows.
+// `call` sends the prepared batch to the program, unless the batch has no rows.
 func (w *windowAccumulators) call() error {
 	if len(w.called) == 0 {
 		return nil

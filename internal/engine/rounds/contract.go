@@ -73,9 +73,10 @@ type Batch struct {
 	Kind     BatchKind
 	Argument int
 	Rows     []Row
-	// Times has the time of each row.
+	// Times holds the timestamp of each row.
 	Times []int64
-	// If Keyed is set, Keys lists each key once, KeyIndexes has the key of each row, and States has a column of values for each state.
+	// If Keyed is set, Keys lists each key once, KeyIndexes holds the key index of each row, and States holds a column of values
+	// for each state.
 	Keyed      bool
 	Keys       Column
 	KeyIndexes []uint32
@@ -87,7 +88,7 @@ type Batch struct {
 	KeySpans []uint32
 	// Round numbers the rounds of the attempt from 1. It is 0 for a sink.
 	Round uint64
-	// Watermark and ProcessingTime are set for a function with time.
+	// Watermark and ProcessingTime are set for a function that uses time.
 	Watermark, ProcessingTime int64
 	// MayPostpone allows the function to skip records that have to wait for a timer which it sets in this call.
 	MayPostpone bool
@@ -96,8 +97,8 @@ type Batch struct {
 // Effects receives the changes and the output of a call. The caller has checked that indexes are in range, and that lists and maps
 // are well formed.
 type Effects interface {
-	// Read returns an entry of a map that was omitted from the batch, or nil. If mapKey is nil or the flag whole is set, it returns
-	// the whole list or map instead. It is called before all other methods.
+	// Read returns an entry of a map that was omitted from the batch, or nil. It may return the whole list or map instead, and
+	// always does so if mapKey is nil. The result `whole` is then true. Read is called before all other methods.
 	Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error)
 	// Set replaces the state of a key; nil clears it.
 	Set(state, key int, value []byte) error
@@ -106,9 +107,10 @@ type Effects interface {
 	// Put sets an entry of a map; a nil value removes it.
 	Put(state, key int, mapKey, value []byte) error
 	SetTimer(key int, processing bool, time int64, name []byte, set bool) error
-	// Postpone returns a row that the function has skipped, so that it waits. It is called after the call's timers have been set.
+	// Postpone hands back a row that the function has skipped, so that the row can wait. It is called after the call's timers have
+	// been set.
 	Postpone(row int) error
-	// Emit emits a row with a timestamp. The parameter cause is the index of the batch's row that led to it.
+	// Emit emits a row with the given timestamp. `cause` is the index of the input row that led to the emitted row.
 	Emit(output uint32, cause int, r Row, time int64) error
 }
 
@@ -132,7 +134,7 @@ type Window struct {
 	Kind string
 	// Type is the declared type of the values.
 	Type string
-	// Fold, if not nil, computes accumulators of AccumulatorType. Each of its input rows has a list of values and, as Right, the
+	// Fold, if not nil, computes accumulators of AccumulatorType. Each of its input rows holds a list of values and, in Right, the
 	// accumulator so far or nil. It emits one row for each input row.
 	Fold            *Function
 	AccumulatorType string
@@ -149,10 +151,10 @@ type Accumulators struct {
 	Add *Function
 	// Kind says what the accumulators compute, and Type how they are encoded.
 	Kind, Type string
-	// These describe windows of time. The slide is at most the size.
+	// These fields describe time windows. Slide is at most Size.
 	Size, Slide, Offset time.Duration
 	Zone                *time.Location
-	// These describe count windows, and are 0 otherwise.
+	// These fields describe count windows. They are 0 for other windows.
 	Count, CountSlide int64
 }
 

@@ -37,7 +37,7 @@ type partName struct {
 	start int64
 }
 
-// fold is a part, with the indexes of the first and the last value that wait to be added to it.
+// A `fold` holds a part and the indexes of the first and the last value that wait to be added to that part.
 type fold struct {
 	start       int64
 	first, last int
@@ -53,7 +53,7 @@ func (f *remoteFold) Accumulate(dst, old []byte, r Row, place int64) ([]byte, er
 	return append(dst, old...), nil
 }
 
-// SetAside asks the program to add a provisional value on trial, so that a value which cannot be added fails as a record.
+// SetAside asks the program to add a provisional value as a trial, so that a value which cannot be added fails as a record.
 func (f *remoteFold) SetAside(r Row) ([]byte, error) {
 	f.waiting = append(f.waiting, waitingValue{entries: f.stored.Op.Current, value: r.Value, time: f.task.Timestamp(), cause: f.task.Record, trial: true})
 	return r.Value, nil
@@ -110,7 +110,7 @@ func (f *remoteFold) withInputs(list []byte, inputs []provisional.Input) ([]byte
 
 func (f *remoteFold) Drop(int64, int64) error { return nil }
 
-// forget discards the waiting values.
+// `forget` discards the waiting values.
 func (f *remoteFold) forget() {
 	clear(f.waiting)
 	clear(f.byPart)
@@ -120,7 +120,7 @@ func (f *remoteFold) forget() {
 // Flush implements window.DeferredContents.
 func (f *remoteFold) Flush() error { return f.Settle() }
 
-// Settle adds the values that wait to their accumulators.
+// Settle adds the waiting values to their accumulators.
 func (f *remoteFold) Settle() error {
 	if len(f.waiting) == 0 {
 		return nil
@@ -146,7 +146,7 @@ func (f *remoteFold) Settle() error {
 	return nil
 }
 
-// group finds the part of each value.
+// `group` finds the part that each waiting value belongs to.
 func (f *remoteFold) group() {
 	for i, w := range f.waiting {
 		if w.trial {
@@ -162,7 +162,8 @@ func (f *remoteFold) group() {
 	}
 }
 
-// partOf returns the last part of a value's key that begins no later than the value. Its accumulators are in the working copy.
+// partOf returns the last part of a value's key that begins no later than the value. The part's accumulators are in the working
+// copy.
 func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
 	held, _ := w.entries[f.stored.Index].Value()
 	for len(held) > 0 && !w.trial {
@@ -188,7 +189,7 @@ func lastOf(list []byte) (before, last []byte) {
 	return before, last
 }
 
-// begin resets the batch for a new call.
+// `begin` resets the batch for a new call.
 func (f *remoteFold) begin() {
 	f.batch.Rows, f.batch.Times, f.more, f.made = f.batch.Rows[:0], f.batch.Times[:0], f.more[:0], f.made[:0]
 }
@@ -210,7 +211,7 @@ func (f *remoteFold) put(list, acc []byte) {
 	f.more = append(f.more, More{Has: HasRight, Right: acc})
 }
 
-// call calls the program, and stores the accumulator that it returns for each row in the field made.
+// `call` calls the program, and stores the accumulator returned for each row in `made`.
 func (f *remoteFold) call() error {
 	for i := range f.more {
 		f.batch.Rows[i].More = &f.more[i]
@@ -224,7 +225,7 @@ func (f *remoteFold) Emit(_ uint32, _ int, r Row, _ int64) error {
 	return nil
 }
 
-// keep stores an accumulator as the last element of its part's list.
+// `keep` stores an accumulator as the last element of its part's list.
 func (f *remoteFold) keep(d fold, acc []byte) error {
 	if f.waiting[d.first].trial {
 		return nil
@@ -243,7 +244,7 @@ func (f *remoteFold) keep(d fold, acc []byte) error {
 	return f.stored.Save(parts)
 }
 
-// failed finds the value at which a call has failed, by passing the values of that part to the function again, one at a time.
+// `failed` finds the value that made a call fail. It passes the values of the failed part to the function again, one at a time.
 func (f *remoteFold) failed(folds []fold, err error) error {
 	thrown, ok := errors.AsType[*chain.Failure](err)
 	if !ok {

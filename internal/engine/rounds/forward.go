@@ -11,7 +11,7 @@ import (
 )
 
 // ForwardingSource adds a source for a job that its program has submitted itself. The rows are sent unchanged on all outgoing
-// edges. If assigner is not nil, it gives the timestamps from which watermarks are computed.
+// edges. If `assigner` is not nil, it supplies the timestamps from which watermarks are computed.
 func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, assigner *Function) {
 	n := g.graph.AddSource(uid, src)
 	g.takes[n] = func(b *chain.Builder) (take func(int) error, err error) {
@@ -46,7 +46,7 @@ func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) f
 	}
 }
 
-// assigning wraps the function take so that the program is asked for the timestamps of a run before its first record.
+// `assigning` wraps `take` so that the program is asked for a run's timestamps before the run's first record is processed.
 func assigning(op *chain.Operator, fn *Function, read func(*slot.Run, int) Row, take func(int) error) (func(int) error, error) {
 	instance, err := fn.Open(placeOf(op))
 	if err != nil {
@@ -70,7 +70,7 @@ type timestampCalls struct {
 	Effects
 	instance Instance
 	read     func(*slot.Run, int) Row
-	// The field batch has the records of the current run, starting at the index in the field first.
+	// `batch` holds the records of the current run, starting at index `first`.
 	batch Batch
 	run   *slot.Run
 	first int

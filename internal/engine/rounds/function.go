@@ -30,23 +30,23 @@ type remoteFunction struct {
 	task     *task
 	here     chain.Place
 	states   []state.Raw
-	// outputs are indexed by their numbers. An output that no operator reads is nil.
+	// `outputs` is indexed by output number. The entry for an output that no operator reads is nil.
 	outputs []func(Row) error
 	batch   Batch
-	// The field causes has the cause of each row of the batch, and the field firsts has the first row of each key.
+	// `causes` holds the cause of each row in the batch. `firsts` holds the first row of each key.
 	causes, firsts []int
 	labels         labels
 	keys           keyList
 	// stateSize is the total size of the batch's states, in bytes.
 	stateSize int
-	// reads counts how often the program has read each state that was omitted from the batch.
+	// `reads` counts how often the program has read each state that was omitted from the batch.
 	reads map[StateOfKey]int
-	// places is a hash table of the keys. Each slot holds a key's index plus one.
+	// `places` is a hash table of the keys. Each slot holds a key's index plus one.
 	places []uint16
 	seed   maphash.Seed
-	// ceiling is an upper limit on the watermark of a call while records of its keys are waiting.
+	// `ceiling` is an upper limit on the watermark of a call while records of its keys are waiting.
 	ceiling int64
-	// released holds the formerly waiting records that this round processes, or nil. The flag postponed is set once the program has
+	// `released` holds the formerly waiting records that this round processes, or nil. `postponed` is set once the program has
 	// postponed one of them.
 	released  []*chain.WaitingRecord
 	postponed bool
@@ -54,7 +54,7 @@ type remoteFunction struct {
 	releasedAtOnce int
 }
 
-// input holds rows for a function. Each row has a time, a label, and the record or timer of the round that caused it.
+// `input` holds rows for a function. Each row has a time, a label, and the record or timer of the round that caused it.
 type input struct {
 	rows   []Row
 	causes []int
@@ -69,7 +69,7 @@ func (in *input) add(r Row, cause int, time int64, label *slot.Label) {
 	in.rows, in.causes, in.times = append(in.rows, r), append(in.causes, cause), append(in.times, time)
 }
 
-// The method from returns the rows that start at an index.
+// `from` returns the rows from index n onwards.
 func (in *input) from(n int) input {
 	return input{in.rows[n:], in.causes[n:], in.times[n:], in.labels[min(n, len(in.labels)):]}
 }
@@ -78,7 +78,7 @@ func (in *input) copyOfFirst(n int) input {
 	return input{slices.Clone(in.rows[:n]), slices.Clone(in.causes[:n]), slices.Clone(in.times[:n]), slices.Clone(in.labels[:min(n, len(in.labels))])}
 }
 
-// declare adds a function's states to its operator. The result contents has the initial contents of the operator states.
+// `declare` adds a function's states to its operator. The result `contents` holds the initial contents of the operator states.
 func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][]byte, err error) {
 	op.Timed, op.Fires = fn.Time || fn.Timers, fn.Timers
 	if fn.Timers && !op.Keyed {
@@ -175,7 +175,7 @@ func (c *remoteFunction) snapshot(checkpoint uint64) (states []*holdfastv1.Opera
 	return states, nil
 }
 
-// argument returns the function that receives the rows of one input.
+// `argument` returns the function that receives the rows of one input.
 func (c *remoteFunction) argument(b *chain.Builder, argument int, keyed bool) func(Row) error {
 	if c.fn.Sink {
 		return c.sink(b)
@@ -259,8 +259,8 @@ func (c *remoteFunction) call() error {
 	return nil
 }
 
-// watermark returns the watermark that the function sees. If a function without timers consumes the results of a window, the
-// program regards it as that window's function. It therefore sees the watermark that fires the window.
+// `watermark` returns the watermark that the function sees. If a function without timers consumes the results of a window, the
+// program regards it as that window's function. Such a function therefore sees the watermark that fires the window.
 func (c *remoteFunction) watermark() int64 {
 	if in := c.op.Node.Inputs; len(in) == 1 && !c.fn.Timers {
 		if window := c.task.windows[in[0].From]; window != nil {
@@ -270,7 +270,7 @@ func (c *remoteFunction) watermark() int64 {
 	return min(c.op.Time.Watermark, c.ceiling)
 }
 
-// enter makes a row of the batch the current one.
+// `enter` makes the given row of the batch the current row.
 func (c *remoteFunction) enter(row int) {
 	c.here.Enter()
 	c.task.enter(c.causes[row], c.batch.Times[row])
@@ -346,7 +346,7 @@ func (c *remoteFunction) findKeys() error {
 	return nil
 }
 
-// changed blames a failed change of state on the last row of its key, because the row that made the change is unknown.
+// `changed` attributes a failed state change to the last row of the affected key, because the row that made the change is unknown.
 func (c *remoteFunction) changed(key int, err error) error {
 	if err == nil {
 		return nil
@@ -409,8 +409,8 @@ func (c *remoteFunction) Emit(output uint32, cause int, r Row, time int64) error
 	return c.task.blame(c.outputs[output](r))
 }
 
-// sink returns the function that receives the rows for a function with external effects. The rows are held back, like the lines of
-// Print.
+// `sink` returns the function that receives the rows for a function with external effects. The rows are held back, like the lines
+// of Print.
 func (c *remoteFunction) sink(b *chain.Builder) func(Row) error {
 	out := &slot.Output{W: c}
 	b.Task.Sinks = append(b.Task.Sinks, out)
@@ -464,8 +464,8 @@ func (c *remoteFunction) Write(held []byte) (int, error) {
 	return len(held), nil
 }
 
-// writeBatch calls a sink. The units of its rows have already ended, so a failure is either retried, from the row that failed, or
-// ends the attempt.
+// writeBatch calls a sink. The units of the batch's rows have already ended, so a failure is either retried, from the row that
+// failed, or ends the attempt.
 func (c *remoteFunction) writeBatch() error {
 	c.here.Enter()
 	b, g := &c.batch, c.task.Guard

@@ -20,10 +20,9 @@ import (
 // Graph adds the operators of a plan to a graph. All its streams carry rows.
 type Graph struct {
 	graph *chain.Graph
-	// The field takes has a builder for each source. A builder returns the function that passes record i of a run to the first
-	// operator.
+	// `takes` holds a builder for each source. A builder returns the function that passes record i of a run to the first operator.
 	takes map[*chain.Node]func(b *chain.Builder) (func(i int) error, error)
-	// tasks counts the tasks that have been built.
+	// `tasks` counts the tasks that have been built.
 	tasks atomic.Uint64
 }
 
@@ -86,8 +85,8 @@ func rowKeys(keyType string, p holdfastv1.Partitioning) *chain.Keying[Row] {
 	return &chain.Keying[Row]{Partitioning: p, KeyType: keyType, Encode: func(dst []byte, r Row) []byte { return append(dst, r.Key...) }}
 }
 
-// Function adds a function with one or two arguments. The parameter wanted lists the numbers of the outputs that are used, in
-// ascending order. The result is indexed by these numbers, with nil for unused outputs.
+// Function adds a function with one or two arguments. `wanted` lists the numbers of the outputs that are used, in ascending order.
+// The result is indexed by these numbers, with nil for unused outputs.
 func (g *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], wanted []uint32) (streams []*chain.Stream[Row]) {
 	n := g.graph.Add(&chain.Node{UID: step.UID, Name: "Function: " + step.UID, Ends: fn.Sink, FansOut: fn.FansOut})
 	if fn.Sink {
@@ -127,7 +126,7 @@ func (g *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], 
 	return streams
 }
 
-// assign makes the source upstream of a function derive its watermark from the timestamps of that function's output.
+// `assign` makes the source upstream of a function derive its watermark from the timestamps of that function's output.
 func (g *Graph) assign(n *chain.Node) {
 	src := n.SourceBefore()
 	switch {

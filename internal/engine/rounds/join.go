@@ -37,7 +37,7 @@ func tableValue(r Row) *Row {
 
 type rowJoiner = window.Joiner[string, Row, Row, Row]
 
-// rowJoin wraps a join of rows, and checks their values against the declared types.
+// rowJoin wraps a join of rows, and checks the rows' values against the declared types.
 type rowJoin struct {
 	rowJoiner
 	join  Join
@@ -52,7 +52,7 @@ func (j *rowJoin) Definition() *holdfastv1.OperatorDefinition {
 	return d
 }
 
-// Open gives the attempt its own copy of the join, and opens that.
+// Open gives the attempt its own copy of the join, and opens the copy.
 func (j *rowJoin) Open(op *chain.Operator) error {
 	op.Values = rowValues{op, map[string]string{window.LeftState: j.join.LeftType, window.RightState: j.join.RightType}}
 	j.rowJoiner = chain.Copy(j.rowJoiner)

@@ -14,12 +14,12 @@ type keyList struct {
 	placement *chain.Placement
 	keys      []byte
 	ends      []int
-	// The field groups holds the key group of each key in a co-partitioned task. The field causes holds the record or timer of the
-	// round that brought each key.
+	// `groups` holds the key group of each key in a co-partitioned task. `causes` holds the record or timer of the round that
+	// brought each key.
 	groups  []uint32
 	causes  []int
 	entries []workingcopy.Entry
-	// The field warmed keeps the compiler from optimizing away the reads in the method warm.
+	// `warmed` keeps the compiler from optimizing away the reads in the `warm` method.
 	warmed uint32
 }
 
@@ -31,7 +31,7 @@ func (l *keyList) reset() {
 	l.keys, l.ends, l.groups, l.causes = l.keys[:0], l.ends[:0], l.groups[:0], l.causes[:0]
 }
 
-// add registers the key of the current value, which the caller has appended to the field keys.
+// `add` registers the key of the current value, which the caller has appended to the field `keys`.
 func (l *keyList) add() error {
 	l.ends, l.causes = append(l.ends, len(l.keys)), append(l.causes, l.task.Record)
 	if l.op.Runtime.CoPartitioned() {
@@ -48,7 +48,7 @@ func (l *keyList) key(i int) []byte {
 	return l.keys[from:l.ends[i]:l.ends[i]]
 }
 
-// lookUp finds the entries of all keys, and fetches the missing ones. See task.fetch for the parameter all.
+// lookUp finds the entries of all keys, and fetches the missing ones. See task.fetch for the meaning of `all`.
 func (l *keyList) lookUp(all bool) error {
 	width := len(l.op.Tables)
 	l.entries = slices.Grow(l.entries[:0], width*len(l.ends))[:width*len(l.ends)]
@@ -66,11 +66,11 @@ func (l *keyList) lookUp(all bool) error {
 	return l.task.fetch(l.entries, all)
 }
 
-// warm loads entries into the CPU cache. Call it for each key in order. The entries were looked up too long ago to still be cached,
-// and after a call the goroutine often runs on another core.
+// `warm` loads entries into the CPU cache. Call it for each key in order. The entries were looked up too long ago to still be
+// cached, and after a call the goroutine often runs on another core.
 func (l *keyList) warm(i int) { l.warmed += chain.WarmAhead(l.entries, i, len(l.op.Tables)) }
 
-// use makes the i-th key the current one.
+// `use` makes the i-th key the current one.
 func (l *keyList) use(i int) {
 	width := len(l.op.Tables)
 	l.op.Current, l.op.Key = l.entries[i*width:(i+1)*width], l.key(i)

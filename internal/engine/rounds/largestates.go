@@ -15,7 +15,7 @@ const (
 	tripBytes = 128 << 10
 )
 
-// StateOfKey names a state of one of the keys of a batch, by their indexes.
+// StateOfKey identifies one state of one key in a batch, by state index and key index.
 type StateOfKey struct{ State, Key int }
 
 // errLarger aborts reading a list or map that exceeds the allowed size.
@@ -93,7 +93,7 @@ func (c *remoteFunction) Read(of StateOfKey, mapKey []byte) (value []byte, whole
 	return value, true, err
 }
 
-// fits reports whether the size of the current key's map is within the given limit, in bytes. It stops reading at that limit.
+// `fits` reports whether the current key's map takes at most `most` bytes. It stops reading at that limit.
 func fits(s *state.Raw, most int) bool {
 	entries, err := s.Map.Entries()
 	if err != nil {

@@ -27,7 +27,7 @@ type queue struct {
 	bytes  int
 }
 
-// newQueue adds a queue to the task. The function work must process all values in the queue.
+// newQueue adds a queue to the task. The function `work` must process all values in the queue.
 func newQueue(op *chain.Operator, work func(q *queue) error) *queue {
 	q := &queue{task: taskOf(op), order: op.Node.Order}
 	q.work = func() error { return work(q) }
@@ -35,7 +35,7 @@ func newQueue(op *chain.Operator, work func(q *queue) error) *queue {
 	return q
 }
 
-// add adds the current value.
+// `add` appends the current value to the queue.
 func (q *queue) add(v Row) error {
 	t, bytes := q.task, rowBytes(&v)
 	if len(q.values) == queueRows || q.bytes+bytes > queueBytes {
@@ -64,13 +64,13 @@ func (q *queue) drop() {
 	q.values, q.causes, q.times, q.labels, q.bytes = q.values[:0], q.causes[:0], q.times[:0], q.labels[:0], 0
 }
 
-// enter makes the i-th value the current value.
+// `enter` makes the i-th value the current value.
 func (q *queue) enter(i int) {
 	q.task.enter(q.causes[i], q.times[i])
 	q.task.OutputAt.Label = q.labels.at(i)
 }
 
-// labels holds, for each row, a label that overrides the label of the row's record, or nil. Trailing nils are omitted.
+// `labels` holds, for each row, a label that overrides the label of the row's record, or nil. Trailing nils are omitted.
 type labels []*slot.Label
 
 func (l labels) at(i int) *slot.Label {

@@ -8,9 +8,9 @@ import (
 
 // batchedContents stores the contents of windows whose new values wait until the operator's queue is empty.
 type batchedContents interface {
-	// The method at sets the operator's place in its task.
+	// `at` sets the operator's place in its task.
 	at(here chain.Place)
-	// Flush passes the waiting values to the program, and the method forget discards them.
+	// Flush passes the waiting values to the program, and the method `forget` discards them.
 	Flush() error
 	forget()
 }
@@ -27,18 +27,18 @@ type remoteContents struct {
 
 // waitingValue is a value that has not been added to an accumulator yet.
 type waitingValue struct {
-	// entries are the state entries of the value's key.
+	// `entries` holds the state entries of the value's key.
 	entries     []workingcopy.Entry
 	value       []byte
 	place, time int64
 	cause       int
-	// trial is set for a provisional value, which is added only to check that adding it succeeds.
+	// `trial` is set for a provisional value, which is added only to check that adding it succeeds.
 	trial bool
-	// next is the index of the next value in the same group, or 0.
+	// `next` is the index of the next value in the same group, or 0.
 	next int
 }
 
-// open opens the function in the program, unless the job is only being planned.
+// `open` opens fn in the program, unless the job is only being planned.
 func (c *remoteContents) open(op *chain.Operator, fn *Function, contents batchedContents) (err error) {
 	if op.Runtime != nil {
 		c.task = taskOf(op)
@@ -61,14 +61,14 @@ func (c *remoteContents) Bind(stored window.StoredParts) { c.stored = stored }
 
 func (c *remoteContents) at(here chain.Place) { c.here = here }
 
-// process calls the function with the batch.
+// `process` calls the function with the batch.
 func (c *remoteContents) process(to Effects) error {
 	defer clear(c.batch.Rows)
 	c.batch.Round = c.task.rounds
 	return c.instance.Process(&c.batch, to)
 }
 
-// blame records that the operator has failed on a waiting value.
+// `blame` records that the operator has failed on a waiting value.
 func (c *remoteContents) blame(v *waitingValue, err error) error {
 	c.here.Enter()
 	c.task.enter(v.cause, v.time)

@@ -14,7 +14,7 @@ type Row struct {
 	More *More `json:"-"`
 }
 
-// Has says which fields of More are set.
+// Has is a bit set that says which fields of More are set.
 type Has uint8
 
 // The fields of More.
@@ -35,14 +35,14 @@ const (
 type More struct {
 	Has       Has
 	Partition int32
-	// With HasRevision, Right lists the sessions that the result of a window replaces, as in simple.proto.
+	// If HasRevision is set, Right lists the sessions that a window's result replaces, as described in simple.proto.
 	Headers, Topic, Right         []byte
 	Offset, Timestamp, Start, End int64
 	// Accumulator belongs to the result of a window with Accumulators, and may be nil.
 	Accumulator []byte
 }
 
-// Has reports whether the row has a field.
+// Has reports whether the row has the given field.
 func (r *Row) Has(field Has) bool { return r.More != nil && r.More.Has&field != 0 }
 
 // String returns the start of the value, quoted.
@@ -134,7 +134,7 @@ func (d *cells) number() int64 {
 // Column holds a byte string or null for each row of a batch.
 type Column struct {
 	Data []byte
-	// Lengths has -1 for null.
+	// Lengths holds the length of each cell, or -1 for null.
 	Lengths []int32
 }
 

@@ -32,7 +32,8 @@ func taskOf(op *chain.Operator) *task { return op.Task.Scheduler.(*task) }
 // UnkeyedInput implements chain.Scheduler.
 func (t *task) UnkeyedInput(call any) any { return t.bounded(call.(func(Row) error)) }
 
-// bounded counts the bytes that a sink or an edge receives in a round, and fails when they exceed the limit.
+// `bounded` wraps `take` to count the bytes that a sink or an edge receives in a round. The wrapper fails when the count exceeds
+// the limit.
 func (t *task) bounded(take func(Row) error) func(Row) error {
 	return func(r Row) error {
 		t.bytes += rowBytes(&r) + rowOverhead

@@ -24,9 +24,9 @@ func (a *Accumulators) stateName() string {
 //
 //	storesValues, 1 byte | for each window: start, 8 bytes | length, 4 bytes | accumulator
 type storedAccumulators struct {
-	// storesValues is set if the key's newer values are stored one by one, and are in no accumulator.
+	// storesValues is set if the key's newer values are stored one by one, and are not in any accumulator.
 	storesValues bool
-	// windows are sorted by their starts.
+	// `windows` is sorted by window start.
 	windows []windowAccumulator
 }
 
@@ -38,7 +38,7 @@ type windowAccumulator struct {
 
 var errAccumulators = errors.New("the stored accumulators of windows are damaged")
 
-// decode reads b, which must not be empty. The accumulators point into it.
+// `decode` parses b, which must not be empty. The decoded accumulators point into b.
 func (s *storedAccumulators) decode(b []byte) error {
 	s.storesValues, s.windows = b[0] != 0, s.windows[:0]
 	for b = b[1:]; len(b) > 0; {
@@ -65,13 +65,14 @@ func (s *storedAccumulators) encode(dst []byte) []byte {
 	return dst
 }
 
-// find returns the index of the first window that begins at or after the given start, and reports whether it begins exactly there.
+// `find` returns the index of the first window that begins at or after the given start, and reports whether that window begins
+// exactly there.
 func (s *storedAccumulators) find(start int64) (int, bool) {
 	return slices.BinarySearchFunc(s.windows, start, func(a windowAccumulator, start int64) int { return cmp.Compare(a.start, start) })
 }
 
-// accept stores the accumulator that the program has returned for each window. If any of them is nil, or they are too large
-// together, it stores none, and the key switches to storing its values.
+// `accept` stores the accumulator that the program has returned for each window. If any accumulator is nil, or if their total size
+// is too large, `accept` stores none of them and the key switches to storing its values.
 func (s *storedAccumulators) accept(made [][]byte) {
 	size := 0
 	for _, value := range made {

@@ -9,38 +9,38 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// task is the task of a program in the simple mode, whose functions are a network round trip away. Each function and each keyed
-// operator has an input queue. A round puts a group of records or timers into the first queues, and then drains the queues in
+// A `task` runs one chain of a program in the simple mode, whose functions are a network round trip away. Each function and each
+// keyed operator has an input queue. A round puts a group of records or timers into the first queues, and then drains the queues in
 // order. All queues are empty between two rounds, so a cut there is a cut between two records.
 type task struct {
 	*chain.Task
 	// number is Place.Chain.
 	number uint64
-	// take passes the i-th record of the run to the first operator.
+	// `take` passes the i-th record of the run to the first operator.
 	take   func(i int) error
 	queues []*queue
-	// sinks are the sinks that run in the program. In a job with checkpoints, they receive their rows at the end of each round.
+	// `sinks` lists the sinks that run in the program. In a job with checkpoints, they receive their rows at the end of each round.
 	sinks []*slot.Output
-	// timers holds the timers of the round. It is nil in a round of records.
+	// `timers` holds the timers of the round. It is nil in a round of records.
 	timers []workingcopy.Timer
-	// The field failed is the failure of a record or timer that has ended the round. The field broken is an error that has ended
-	// the round and is not the fault of any record or timer.
+	// `failed` is the failure of a record or timer that has ended the round. `broken` is an error that has ended the round and is
+	// not the fault of any record or timer.
 	failed *rowFailure
 	broken error
-	// span is the maximum number of records or timers in the next round, if the job tolerates failed records. The flag alone is set
-	// if every round must have just one, because some state cannot be undone.
+	// `span` is the maximum number of records or timers in the next round, if the job tolerates failed records. `alone` is set if
+	// every round must hold just one record or timer, because some state cannot be undone.
 	span  int
 	alone bool
-	// hasUnits is set if the chain has a window or a join. The flag isolated is set if the round has a single record or timer. Each
-	// of its results and pairs then runs to the end of the chain before the next begins, so that it can fail separately.
+	// hasUnits is set if the chain has a window or a join. `isolated` is set if the round has a single record or timer. Each of its
+	// results and pairs then runs to the end of the chain before the next begins, so that it can fail separately.
 	hasUnits, isolated bool
-	// windows holds the Timing of each window operator in the chain.
+	// `windows` holds the Timing of each window operator in the chain.
 	windows map[*chain.Node]*chain.Timing
-	// batched has the contents of each window whose accumulators the program computes.
+	// `batched` holds the contents of each window whose accumulators the program computes.
 	batched map[*chain.Operator]batchedContents
-	// rounds counts the rounds, including those that were undone.
+	// `rounds` counts the rounds, including those that were undone.
 	rounds uint64
-	// bytes is the approximate size of the round's output.
+	// `bytes` is the approximate size of the round's output.
 	bytes int
 }
 
@@ -90,7 +90,7 @@ func (t *task) takeRecords(n, to int) (int, error) {
 	return n, nil
 }
 
-// fire runs due timers of an operator, each of which belongs to a different key. The function begin starts a range of them.
+// `fire` runs due timers of an operator. Each timer belongs to a different key. `begin` starts a range of these timers.
 func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.Domain, begin func(from, to int) (int, error)) error {
 	name := func(i int, e *slot.RecordError) *slot.RecordError {
 		return chain.FiringOf(timers[i], domain).Name(op, e)
@@ -98,8 +98,8 @@ func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.
 	return t.fireAs(timers, name, begin)
 }
 
-// fireAs is like fire, for timers that may represent something else, such as released records. nameUnit describes the i-th timer if
-// it fails.
+// fireAs is like `fire`, for timers that may represent something else, such as released records. nameUnit describes the i-th timer
+// if it fails.
 func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.RecordError) *slot.RecordError, begin func(from, to int) (int, error)) (err error) {
 	t.timers = timers
 	defer func() { t.timers, t.Firing = nil, nil }()
@@ -111,9 +111,9 @@ func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.R
 	return err
 }
 
-// round processes one or more records or timers, starting at n, and returns the index of the next one. If the job tolerates
-// failures and one of them fails, the round is undone and repeated up to the failed one. The parameter known holds the failures
-// that were found but have not been reached yet.
+// `round` processes one or more records or timers, starting at n, and returns the index of the next one. If the job tolerates
+// failures and one of them fails, the round is undone and repeated up to the failed one. `known` holds the failures that were found
+// but have not been reached yet.
 func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) (int, error) {
 	g := t.Guard
 	if g == nil {
@@ -151,9 +151,9 @@ func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(fro
 	return n + 1, t.commit()
 }
 
-// isolate runs one record or timer as a unit. The parameter suspected is its failure in a longer round, if any. That failure is
-// accepted only if the program named exactly this row. Other failures may be misattributed: an exceeded limit is blamed on the last
-// row of its key, and a failed result or pair on the record or timer that caused it.
+// `isolate` runs one record or timer as a unit. `suspected` is the failure of that record or timer in a longer round, if any. That
+// failure is accepted only if the program named exactly this row. Other failures may be misattributed: an exceeded limit is blamed
+// on the last row of its key, and a failed result or pair on the record or timer that caused it.
 func (t *task) isolate(n int, suspected *slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) error {
 	g := t.Guard
 	g.Begin()
@@ -178,7 +178,7 @@ func (t *task) isolate(n int, suspected *slot.RecordError, begin func(from, to i
 	return err
 }
 
-// outcome classifies err as either the failure of a row or an error that ends the attempt.
+// `outcome` classifies err as either the failure of a row or an error that ends the attempt.
 func (t *task) outcome(err error, name func(*rowFailure) *slot.RecordError) (*slot.RecordError, error) {
 	switch {
 	case err == nil:
@@ -193,8 +193,8 @@ func (t *task) outcome(err error, name func(*rowFailure) *slot.RecordError) (*sl
 	return name(t.failed), nil
 }
 
-// tryUnit runs one result or pair of an operator through the rest of the chain. The parameter record has the same meaning as the
-// index in Guard.call.
+// tryUnit runs one result or pair of an operator through the rest of the chain. `record` has the same meaning as the index in
+// Guard.call.
 func (t *task) tryUnit(order, record int, code func() error) (*slot.RecordError, error) {
 	err := t.blame(code())
 	if err == nil {
@@ -243,7 +243,7 @@ func (t *task) guardedEnd(n, end int, known map[int]*slot.RecordError) int {
 	return end
 }
 
-// work starts a range of records or timers, and drains all queues.
+// `work` starts a range of records or timers, and drains all queues.
 func (t *task) work(from, to int, begin func(from, to int) (int, error)) (int, error) {
 	t.failed, t.broken, t.bytes, t.rounds = nil, nil, 0, t.rounds+1
 	next, err := begin(from, to)
@@ -260,7 +260,7 @@ func (t *task) work(from, to int, begin func(from, to int) (int, error)) (int, e
 	return next, cmp.Or(t.broken, err)
 }
 
-// commit ends a successful round.
+// `commit` ends a successful round.
 func (t *task) commit() error {
 	if t.Guard != nil {
 		if err := t.Runtime.Commit(); err != nil {
@@ -279,7 +279,7 @@ func (t *task) commit() error {
 	return nil
 }
 
-// enter makes a value current. index identifies the record or timer of the round that caused the value.
+// `enter` makes a value current. `index` identifies the record or timer of the round that caused the value.
 func (t *task) enter(index int, time int64) {
 	t.Record, t.OutputAt = index, chain.OutputTime{Ms: time, Set: true}
 	if t.timers != nil {
@@ -287,7 +287,7 @@ func (t *task) enter(index int, time int64) {
 	}
 }
 
-// blame records that the operator whose code ran last has failed on the current value. It records nothing if err is merely the
+// `blame` records that the operator whose code ran last has failed on the current value. It records nothing if err is merely the
 // propagated error that has already ended the round.
 func (t *task) blame(err error) error {
 	if err != nil && t.failed == nil && t.broken == nil {
@@ -296,7 +296,7 @@ func (t *task) blame(err error) error {
 	return err
 }
 
-// breaks records an error that is not the fault of any record.
+// `breaks` records an error that is not the fault of any record.
 func (t *task) breaks(err error) error {
 	if t.failed == nil && t.broken == nil {
 		t.broken = err
@@ -304,7 +304,7 @@ func (t *task) breaks(err error) error {
 	return err
 }
 
-// The method of returns the failure as a RecordError of the i-th record of the current run.
+// `of` returns the failure as a RecordError of the i-th record of the current run.
 func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	stack := ""
 	if thrown, ok := errors.AsType[*chain.Failure](f.err); ok {
@@ -313,8 +313,8 @@ func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	return rt.RecordError(i, f.operator, f.err, stack)
 }
 
-// fetch waits for the entries that are being loaded. If the flag all is set, it also fetches the entries that could be changed
-// without reading their values.
+// `fetch` waits for the entries that are being loaded. If `all` is set, it also fetches the entries that could be changed without
+// reading their values.
 func (t *task) fetch(entries []workingcopy.Entry, all bool) error {
 	missing := false
 	for _, e := range entries {

@@ -12,19 +12,19 @@ import (
 // mostReleased is the maximum number of records of one key that are released into one call.
 const mostReleased = 1024
 
-// released holds formerly waiting records of one input that no timer blocks any more. Like timers, they can be the causes of a
+// `released` holds formerly waiting records of one input that no timer blocks any more. Like timers, they can be the causes of a
 // round.
 type released struct {
 	records []*chain.WaitingRecord
 	rows    []Row
-	// places holds the time, the key and the key group of each record.
+	// `places` holds the time, the key and the key group of each record.
 	places []workingcopy.Timer
 }
 
 // dueTimers holds the timers of one FireSome, grouped by the call that they need.
 type dueTimers struct {
-	// The field plain holds the timers for which no records wait. The timers in beforeRecords see a watermark below the time of the
-	// first waiting record, which is in the field earliest.
+	// `plain` holds the timers for which no records wait. The timers in beforeRecords see a watermark below the time of the first
+	// waiting record, which is in the field `earliest`.
 	plain, beforeRecords []workingcopy.Timer
 	earliest             int64
 	released             [2]released
@@ -120,7 +120,7 @@ func (c *remoteFunction) takeReleased(timer workingcopy.Timer, due *dueTimers) e
 	return c.op.Waiting.Wake()
 }
 
-// release passes records that have waited to the function.
+// `release` passes formerly waiting records to the function.
 func (c *remoteFunction) release(argument int, r *released) error {
 	if len(r.rows) == 0 {
 		return nil
@@ -154,8 +154,8 @@ func (c *remoteFunction) release(argument int, r *released) error {
 	return err
 }
 
-// holdBlocked stores the rows of the batch that must wait for a timer, and returns the others. The result held is false if there
-// are none to store.
+// holdBlocked stores the rows of the batch that must wait for a timer, and returns the others. The result `held` is false if no row
+// had to be stored.
 func (c *remoteFunction) holdBlocked(in input) (others input, held bool, err error) {
 	b := &c.batch
 	for i := range b.Rows {
@@ -186,7 +186,7 @@ func (c *remoteFunction) holdBlocked(in input) (others input, held bool, err err
 	return others, held, nil
 }
 
-// hold stores a row of the batch, which must be the current one.
+// `hold` stores the given row of the batch, which must be the current row.
 func (c *remoteFunction) hold(row int) error {
 	b := &c.batch
 	if c.released != nil {

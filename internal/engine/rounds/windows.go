@@ -53,7 +53,7 @@ func appendRows(dst []byte, rows []Row) []byte {
 	return dst
 }
 
-// rowWindows adds windows whose results are rows. The function encode produces the values of those rows.
+// rowWindows adds windows whose results are rows. The function `encode` produces the values of those rows.
 func rowWindows[V any](w *window.Stream[string, Row], uid, kind, typ string, kept func() window.Contents[Row, V], encode func([]byte, V) []byte) *chain.Stream[Row] {
 	return window.Add(w, uid, kind, false, func() (window.Contents[Row, V], window.Finisher[string, V, Row], any) {
 		return typedRows[V]{Contents: kept(), typ: typ}, windowRow(encode), nil
@@ -76,10 +76,10 @@ func emitContent(key string, of window.Window, c windowContent, out *chain.Colle
 	return nil
 }
 
-// keyRoom returns the bytes of a key, with room for a number after them.
+// keyRoom returns the bytes of a key, with spare capacity for a number after them.
 func keyRoom(key string) []byte { return append(make([]byte, 0, len(key)+window.NumberBytes), key...) }
 
-// resultRow builds the row of a result. The parameter both holds the key, followed by the value.
+// resultRow builds the row of a result. `both` holds the key, followed by the value.
 func resultRow(key string, of window.Window, both []byte, out *chain.Collector[Row]) Row {
 	more := &More{Has: HasWindow, Start: of.Start, End: of.End}
 	if r := window.RevisionOf(out); r != nil {
@@ -91,11 +91,11 @@ func resultRow(key string, of window.Window, both []byte, out *chain.Collector[R
 	return Row{Key: both[:len(key)], Value: both[len(key):], More: more}
 }
 
-// typedRows are the contents of windows whose values have a type.
+// typedRows stores the contents of windows whose values have a declared type.
 type typedRows[V any] struct {
 	window.Contents[Row, V]
 	typ string
-	// nullable is set if null values are skipped.
+	// `nullable` is set if null values are skipped.
 	nullable bool
 }
 

@@ -10,11 +10,11 @@ import (
 // rowValues knows the types of the rows that a window or a join keeps. It implements chain.OpaqueValues.
 type rowValues struct {
 	op *chain.Operator
-	// types maps the name of each state to the type of its values.
+	// `types` maps the name of each state to the type of its values.
 	types map[string]string
 }
 
-// Codec stores only the value of a row. A row that is read gets the current key.
+// Codec returns a codec that stores only a row's value. A decoded row gets the current key.
 func (v rowValues) Codec(name string) any {
 	if name == provisional.InputsState {
 		return nil

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// field describes a struct field as encoding/json sees it.
+// `field` describes a struct field as encoding/json sees it.
 type field struct {
 	reflect.StructField
 	name string
-	// These are the options omitempty, omitzero and string.
+	// These flags correspond to the JSON tag options "omitempty", "omitzero" and "string".
 	omitEmpty, omitZero, quoted bool
 }
 
@@ -64,7 +64,7 @@ func Columns(t reflect.Type) string { return notation{duration: "BIGINT"}.of(t) 
 // a different unit.
 func RowType(t reflect.Type) string { return notation{duration: "JSON"}.of(t) }
 
-// notation holds the column type to use for a time.Duration.
+// `notation` holds the column type to use for a time.Duration.
 type notation struct{ duration string }
 
 func (n notation) of(t reflect.Type) string {
@@ -77,7 +77,7 @@ func (n notation) of(t reflect.Type) string {
 	return n.columns(t, nil)
 }
 
-// columns is like Columns, for a struct that is nested in the types listed in the parameter within.
+// `columns` is like Columns, for a struct that is nested in the types listed in the parameter `within`.
 func (n notation) columns(t reflect.Type, within []reflect.Type) string {
 	var all []string
 	for _, f := range fieldsOf(t) {
@@ -93,7 +93,7 @@ func (n notation) columns(t reflect.Type, within []reflect.Type) string {
 	return strings.Join(all, ", ")
 }
 
-// wrapper is a type that holds a value of another type, or none.
+// A `wrapper` is a type that holds an optional value of another type.
 type wrapper interface{ ValueType() reflect.Type }
 
 func nullable(t reflect.Type) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/jsoncodec"
 )
 
-// Append appends the row of a value.
+// Append encodes v as a row and appends it to dst.
 func Append[T any](dst []byte, v T) ([]byte, error) {
 	if s := flatOf(reflect.TypeFor[T]()); s != nil {
 		if out, ok := s.encode(dst, unsafe.Pointer(&v)); ok {
@@ -36,7 +36,7 @@ var floatNames = map[string]string{"NaN": `"NaN"`, "+Inf": `"Infinity"`, "-Inf":
 // maxDepth stops the recursion into a cyclic value.
 const maxDepth = 200
 
-// encode appends a value. It delegates to encoding/json, unless the value contains a special type or a float that JSON cannot
+// `encode` appends a value. It delegates to encoding/json, unless the value contains a special type or a float that JSON cannot
 // represent.
 func encode(dst []byte, v reflect.Value, depth int) ([]byte, error) {
 	if isBig(v.Type()) {
@@ -134,7 +134,7 @@ func encodeStruct(dst []byte, v reflect.Value, depth int) ([]byte, error) {
 	return closed(dst, '}'), nil
 }
 
-// omits reports whether the options omitempty and omitzero leave out a value of the field.
+// `omits` reports whether the field's "omitempty" or "omitzero" option leaves out the value v.
 func (f field) omits(v reflect.Value) bool {
 	if f.omitZero && (v.IsZero() || saysZero(v)) {
 		return true
@@ -156,7 +156,7 @@ func saysZero(v reflect.Value) bool {
 	return ok && z.IsZero()
 }
 
-// quotes reports whether the option string puts the JSON of a value into quotes.
+// `quotes` reports whether the field's "string" option puts the JSON of v in quotes.
 func (f field) quotes(v reflect.Value, text string) bool {
 	if v = reflect.Indirect(v); !f.quoted || !v.IsValid() || encodesItself(v.Type()) {
 		return false
@@ -171,7 +171,7 @@ func appendText(dst []byte, text string) []byte {
 
 func appendLabel(dst []byte, name string) []byte { return append(appendText(dst, name), ':') }
 
-// closed ends an object or array whose members were each appended with a comma after them.
+// `closed` ends an object or array in which every member was appended with a trailing comma.
 func closed(dst []byte, bracket byte) []byte {
 	if last := len(dst) - 1; dst[last] == ',' {
 		dst = dst[:last]

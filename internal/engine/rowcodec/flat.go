@@ -13,12 +13,12 @@ import (
 	"unsafe"
 )
 
-// flatStruct decodes the rows that a node makes for the columns of a plain struct: all fields in their order, without spaces,
-// escapes or nulls. It looks up no names, and allocates once for all strings. Any other row is left to the general decoder.
+// flatStruct decodes the rows that a node produces for the columns of a plain struct. Such rows list all fields in order, without
+// spaces, escapes or nulls. It looks up no names, and allocates once for all strings. Any other row is left to the general decoder.
 type flatStruct []flatField
 
 type flatField struct {
-	// label comes before the value, as in `,"name":`.
+	// `label` is the text that precedes the value, as in `,"name":`.
 	label    string
 	kind     flatKind
 	optional bool
@@ -49,7 +49,7 @@ var (
 	plainName   = regexp.MustCompile(`^[\w -]+$`)
 )
 
-// flatOf returns nil unless t is a struct whose own fields all have types of flatKinds.
+// flatOf returns nil unless t is a struct whose own fields all have a type listed in flatKinds.
 func flatOf(t reflect.Type) flatStruct {
 	s, known := flatStructs.Load(t)
 	if !known {
@@ -78,7 +78,7 @@ func newFlat(t reflect.Type) (s flatStruct) {
 
 func isEmbedded(f reflect.StructField) bool { return f.Anonymous }
 
-// decode fills the struct at the given address, and reports whether the row had the expected form.
+// `decode` fills the struct at the given address, and reports whether the row had the expected form.
 func (s flatStruct) decode(row []byte, to unsafe.Pointer) bool {
 	type textField struct {
 		offset uintptr
@@ -132,7 +132,8 @@ func (s flatStruct) decode(row []byte, to unsafe.Pointer) bool {
 	return string(row) == "}"
 }
 
-// The following functions read the value at the start of b, which is not empty. They return its length, or 0 if it is not plain.
+// The following functions read the value at the start of b, which is not empty. They return the value's length, or 0 if the value
+// is not plain.
 
 func plainString(b []byte) int {
 	const ones = 0x0101010101010101

@@ -9,8 +9,8 @@ import (
 	"unsafe"
 )
 
-// encode appends the row of the struct at the given address. It returns false if the struct has an optional field, or a value that
-// needs an escape or an exponent or that JSON cannot represent.
+// `encode` appends the row for the struct at the given address. It returns false if the struct has an optional field. It also
+// returns false if a value needs an escape or an exponent, or cannot be represented in JSON.
 func (s flatStruct) encode(dst []byte, from unsafe.Pointer) ([]byte, bool) {
 	for i := range s {
 		f, ok := &s[i], true
@@ -48,7 +48,7 @@ func (s flatStruct) encode(dst []byte, from unsafe.Pointer) ([]byte, bool) {
 	return append(dst, '}'), true
 }
 
-// escapedASCII has the printable characters that encoding/json escapes.
+// escapedASCII marks the printable characters that encoding/json escapes.
 var escapedASCII = [256]bool{'"': true, '\\': true, '<': true, '>': true, '&': true}
 
 func needsNoEscape(text string) bool {

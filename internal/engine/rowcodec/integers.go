@@ -15,8 +15,8 @@ var (
 	isoDuration  = regexp.MustCompile(`^(-?)P(?:(\d+)D)?(?:T((?:[\d.]+[HMS])+))?$`)
 )
 
-// decodeInteger reads the other forms of an integer: text, a whole float such as 4.0, and text with units for a time.Duration. It reports
-// whether the value had one of them and fits.
+// decodeInteger reads the other forms of an integer: text, a whole float such as 4.0, and text with units for a time.Duration. It
+// reports whether the value had one of these forms and fits into v.
 func decodeInteger(raw []byte, v reflect.Value) bool {
 	var text string
 	if json.Unmarshal(raw, &text) != nil {

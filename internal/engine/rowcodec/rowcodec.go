@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/jsoncodec"
 )
 
-// Decode returns the value of a row. In a map[string]any, numbers are json.Number, so that none loses digits.
+// Decode decodes a row into a T. In a map[string]any, numbers become json.Number, so that they lose no digits.
 func Decode[T any](row []byte) (T, error) {
 	var flat T
 	if s := flatOf(reflect.TypeFor[T]()); s != nil && s.decode(row, unsafe.Pointer(&flat)) {

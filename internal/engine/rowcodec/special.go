@@ -36,9 +36,9 @@ func isSQLNull(t reflect.Type) bool {
 // isBig reports whether a type is a number of math/big. In a map or an interface, encoding/json would write it as {}.
 func isBig(t reflect.Type) bool { return t.Kind() == reflect.Struct && t.PkgPath() == "math/big" }
 
-// contents says what the values of a type can contain.
+// `contents` says what the values of a type can contain.
 type contents struct {
-	// special is set for the types whose row encoding differs from their JSON, and for interfaces, which may hold such a type.
+	// `special` is set for the types whose row encoding differs from their JSON, and for interfaces, which may hold such a type.
 	special bool
 	sqlNull bool
 }
@@ -101,7 +101,7 @@ func holdsSpecial(v reflect.Value, depth int) bool {
 	return false
 }
 
-// keyText returns the name that a key of a map has in JSON.
+// keyText returns the JSON name of a map key.
 func keyText(key reflect.Value) (string, error) {
 	if key.Kind() == reflect.String {
 		return key.String(), nil

@@ -23,12 +23,12 @@ const (
 type Watch struct {
 	// problemSince is when a sink began to need a person's intervention, or zero.
 	problemSince time.Time
-	// units is the number of output units that wait to be published to Kafka. It has not changed since unitsSince.
+	// `units` is the number of output units that wait to be published to Kafka. It has not changed since unitsSince.
 	units      uint32
 	unitsSince time.Time
 }
 
-// WritesTopics reports whether a sink writes to Kafka. A program waits for such output only while it makes progress.
+// WritesTopics reports whether a sink writes to Kafka. A program waits for such output only while the output makes progress.
 func WritesTopics(s *holdfastv1.SinkDescription) bool {
 	return s.GetConnector() == "" || traits.WritesTopics(traits.OfDescribedSink(s)) // early nodes name no connector, and have only Kafka
 }
@@ -50,8 +50,8 @@ func (w *Watch) Stopped(job *holdfastv1.JobDescription, now time.Time) *holdfast
 	return nil
 }
 
-// WaitsForKafka reports whether a job that has ended has output for Kafka that is worth waiting for: the output is being published, or
-// Stopped is about to return its sink.
+// WaitsForKafka reports whether an ended job has Kafka output that is worth waiting for. That is the case if the output is being
+// published, or if Stopped is about to return the output's sink.
 func (w *Watch) WaitsForKafka(job *holdfastv1.JobDescription, now time.Time) bool {
 	var units uint32
 	for _, s := range job.GetSinks() {

@@ -17,10 +17,10 @@ type Dialer func(address string) (*grpc.ClientConn, error)
 type Addresses struct {
 	mu   sync.Mutex
 	list []string
-	// The field given is the number of addresses that the program was given, which come first in the list. The field slots counts
-	// the slots that have called Turn.
+	// `given` is the number of addresses that the program was given, which come first in the list. `slots` counts the slots that
+	// have called Turn.
 	given, slots int
-	// neighbours is how many slots in a row start at the same address.
+	// `neighbours` is the number of consecutive slots that start at the same address.
 	neighbours int
 }
 
@@ -37,9 +37,10 @@ func (a *Addresses) GroupSlots() {
 	a.neighbours = 4
 }
 
-// Turn returns the index of the address at which a process's next slot opens its first stream, and the direction in which it then tries the
-// others. Processes start at a hash of their id, slots take turns, and half of them go backwards. That spreads the streams of many jobs, and
-// those of a lost node, over all nodes. If the first address is a Unix socket, it leads to the local node, and every slot starts there.
+// Turn returns the index of the address at which a process's next slot opens its first stream, and the direction in which it then
+// tries the others. Processes start at a hash of their id, slots take turns, and half of them go backwards. This spreads the
+// streams of many jobs, and the streams of a lost node, over all nodes. If the first address is a Unix socket, it leads to the
+// local node, and every slot starts there.
 func (a *Addresses) Turn(process string) (first, step int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -65,8 +66,8 @@ func (a *Addresses) Home(process string) int {
 	return int(crc32.ChecksumIEEE([]byte(process)) % uint32(a.given))
 }
 
-// Meant translates an address that a node has named into the one to dial. A loopback address from a remote node can only mean this machine's
-// agent, which a program in a container reaches only by its socket.
+// Meant translates an address that a node has named into the address to dial. A loopback address from a remote node can only mean
+// this machine's agent, which a program in a container reaches only by its socket.
 func (a *Addresses) Meant(named, by string) string {
 	if socket := a.Socket(); socket != "" && isLoopback(named) && !isLoopback(by) && by != socket {
 		return socket

@@ -18,7 +18,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// attempt is one execution of a subtask. It belongs to the processing goroutine, and runs the loop that drives its parts.
+// An `attempt` is one execution of a subtask. It belongs to the processing goroutine, and runs the loop that drives the attempt's
+// components.
 type attempt struct {
 	slot   *Slot
 	log    *slog.Logger
@@ -40,38 +41,38 @@ type attempt struct {
 	memory   memoryShare
 	barriers barriers
 
-	// Input comes from the splits of a source, or on edges from other subtasks. The field at is the next record of the edges.
+	// Input comes from the splits of a source, or on edges from other subtasks. `at` identifies the next record from the edges.
 	poller *poller
-	// opened is set once the poller has opened the source.
+	// `opened` is set once the poller has opened the source.
 	opened reading.OpenSource
 	read   readPositions
 	source sourceState
 	inputs *inputs
 	edges  []source.Split
 	at     inputPlace
-	// The field origins names the splits that the current batch comes from, and the field originals has records that were read
-	// again from those splits.
+	// `origins` names the splits that the current batch comes from. `originals` holds records that were read again from those
+	// splits.
 	origins   origins
 	originals reading.Originals
 	show      func(source.Record) (key, value any)
 	original  func(source.Record) source.Record
 
-	// These fields concern user code. The field restored is the operator state that the task starts with, in pieces.
+	// These fields concern user code. `restored` is the operator state that the task starts with, in pieces.
 	task     Task
 	restored []*holdfastv1.OperatorState
 	user     userContext
 	// userCode is set while user code runs, to distinguish its panics from panics in this package. inRecords is set while that code
 	// processes records.
 	userCode, inRecords bool
-	// stopped is the error that prevents the current record from completing.
+	// `stopped` is the error that prevents the current record from completing.
 	stopped error
 
-	// The field records is the current run, and the field processed counts the records since the attempt started.
+	// `records` is the current run, and `processed` counts the records since the attempt started.
 	records   Run
 	processed uint64
 	runs      runLength
 	reports   recordReports
-	// slowTimer sets the flag slow when a batch takes so long that its results should be released before it ends.
+	// slowTimer sets the flag `slow` when a batch takes so long that its results should be released before it ends.
 	slow      atomic.Bool
 	slowTimer *time.Timer
 
@@ -82,7 +83,7 @@ type attempt struct {
 	published published
 }
 
-// phase is a stage in the life of an attempt.
+// A `phase` is a step in the life cycle of an attempt.
 type phase uint8
 
 const (
@@ -125,11 +126,10 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 	return a
 }
 
-// checkpoints reports whether results are released by checkpoints, and not by each
-// acknowledgement.
+// `checkpoints` reports whether results are released by checkpoints, and not by each acknowledgement.
 func (a *attempt) checkpoints() bool { return a.assign.GetCheckpointsEnabled() }
 
-// run runs the attempt until it ends.
+// `run` runs the attempt until the attempt ends.
 func (a *attempt) run(ctx context.Context) {
 	a.log.Info("assigned", "splits", len(a.read.splits), "restored", a.assign.GetRestoredCheckpointId())
 	if a.reports.on {
@@ -160,8 +160,7 @@ func (a *attempt) run(ctx context.Context) {
 	a.phase = phaseEnded
 }
 
-// guarded turns panics into failures: one bad record must not end the process
-// and its other slots.
+// `guarded` turns panics into failures, because one bad record must not end the process and its other slots.
 func (a *attempt) guarded(ctx context.Context) (err error) {
 	defer func() {
 		r := recover()
@@ -220,7 +219,7 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	return a.loop(ctx)
 }
 
-// stop stops the source and the user code. The reader closes in the background, and any records that it still reads are ignored.
+// `stop` stops the source and the user code. The reader closes in the background, and any records that it still reads are ignored.
 func (a *attempt) stop() {
 	a.slot.session.progress.end()
 	a.slot.session.probe.Store(nil)
@@ -242,7 +241,7 @@ func (a *attempt) stop() {
 	}
 }
 
-// loop waits for the next message, batch or flush, and handles it.
+// `loop` waits for the next message, batch or flush, and handles it.
 func (a *attempt) loop(ctx context.Context) error {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -287,7 +286,7 @@ func (a *attempt) loop(ctx context.Context) error {
 	}
 }
 
-// The function until returns the time left until a due time. If ok is false, nothing is due, and it returns one hour.
+// `until` returns the time left until `due`. If ok is false, nothing is due, and `until` returns one hour.
 func until(due time.Time, ok bool) time.Duration {
 	if !ok {
 		return time.Hour
@@ -295,7 +294,7 @@ func until(due time.Time, ok bool) time.Duration {
 	return time.Until(due)
 }
 
-// batches returns the channel of the next batch, or nil while no batch may start.
+// `batches` returns the channel that delivers the next batch, or nil while no batch may start.
 func (a *attempt) batches() chan *polled {
 	if a.throttled() || a.time.source.paused {
 		return nil
@@ -303,15 +302,16 @@ func (a *attempt) batches() chan *polled {
 	return a.poller.full
 }
 
-// throttled reports whether the next record has to wait, for the first watermark or until some changes and output have been sent.
+// `throttled` reports whether the next record has to wait, either for the first watermark or until some changes and output have
+// been sent.
 func (a *attempt) throttled() bool { return a.time.holdsRecords() || a.holdsBack() }
 
-// holdsBack is like throttled, but for timers, which may fire while records wait for the first watermark.
+// holdsBack is like `throttled`, but for timers, which may fire while records wait for the first watermark.
 func (a *attempt) holdsBack() bool {
 	return a.barriers.halts() || a.direct.full() || a.full() || !a.checkpoints() && a.flusher.active
 }
 
-// fail reports the attempt's failure to the host. The message must carry a current token, so fail waits for a broken stream to
+// `fail` reports the attempt's failure to the host. The message must carry a current token, so `fail` waits for a broken stream to
 // resume (rule 8.1).
 func (a *attempt) fail(ctx context.Context, f *failure) {
 	a.log.Error("the attempt failed", "class", f.class, "reason", ReasonName(f.reason), "error", f.err)
@@ -337,7 +337,7 @@ func (a *attempt) fail(ctx context.Context, f *failure) {
 	}
 }
 
-// drain waits a moment for the attempt's changes and output to become durable and visible (rule 8.3).
+// `drain` waits briefly for the attempt's changes and output to become durable and visible (rule 8.3).
 func (a *attempt) drain() {
 	ctx, cancel := context.WithTimeout(context.Background(), a.slot.drainWithin)
 	defer cancel()

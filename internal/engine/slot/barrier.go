@@ -17,18 +17,18 @@ const (
 	awaitsCut barrierState = iota
 	// awaitsEndOfTime means that the job is draining, and the watermark must advance to the end of time before the cut (rule 15.4).
 	awaitsEndOfTime
-	// sealed means that the cut is made, and the changes before it are being flushed.
+	// `sealed` means that the cut is made, and the changes before it are being flushed.
 	sealed
 	// awaitsOutcome means that CheckpointReady is sent, and the coordinator has not yet decided (rule 6.7).
 	awaitsOutcome
 )
 
-// barrier is one checkpoint in an attempt.
+// A `barrier` represents one checkpoint in an attempt.
 type barrier struct {
 	*holdfastv1.Barrier
 	state barrierState
-	// The remaining fields are set at the cut. The field ends holds the end offsets of the splits at that time, as far as the
-	// source knew them, and the field output holds the marks of the sinks.
+	// The remaining fields are set at the cut. `ends` holds the splits' end offsets at the cut, as far as the source knew them.
+	// `output` holds the marks of the sinks.
 	positions []source.Position
 	ends      []int64
 	operator  operatorSnapshot
@@ -39,18 +39,17 @@ type barrier struct {
 // endsJob reports whether the job ends with the checkpoint.
 func (b *barrier) endsJob() bool { return b.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE }
 
-// barriers holds an attempt's undecided checkpoints. Several may be in the state awaitsOutcome, but at most one is in each other
+// `barriers` holds an attempt's undecided checkpoints. Several may be in the state awaitsOutcome, but at most one is in each other
 // state.
 type barriers struct {
 	open []*barrier
-	// lastCut is the newest checkpoint that was cut, and the field completed is the newest checkpoint that is known to have
-	// completed.
+	// lastCut is the newest checkpoint that was cut, and `completed` is the newest checkpoint that is known to have completed.
 	lastCut, completed uint64
-	// halted is the checkpoint whose cut has halted processing, or 0. Processing resumes only if that checkpoint is aborted.
+	// `halted` is the checkpoint whose cut has halted processing, or 0. Processing resumes only if that checkpoint is aborted.
 	halted uint64
 }
 
-// The method at returns the oldest barrier in a state, or nil.
+// `at` returns the oldest barrier in the given state, or nil.
 func (bs *barriers) at(state barrierState) *barrier {
 	for _, b := range bs.open {
 		if b.state == state {
@@ -60,7 +59,7 @@ func (bs *barriers) at(state barrierState) *barrier {
 	return nil
 }
 
-// enter puts a barrier into a state, where it replaces an older one.
+// `enter` moves b into the given state. b replaces any older barrier in that state.
 func (bs *barriers) enter(b *barrier, state barrierState) {
 	bs.open = slices.DeleteFunc(bs.open, func(o *barrier) bool { return o == b || o.state == state && state != awaitsOutcome })
 	b.state, bs.open = state, append(bs.open, b)
@@ -72,18 +71,18 @@ func (bs *barriers) enter(b *barrier, state barrierState) {
 	}
 }
 
-// take removes the barrier in a state and returns it, or nil.
+// `take` removes and returns the barrier in the given state. It returns nil if there is none.
 func (bs *barriers) take(state barrierState) *barrier {
 	b := bs.at(state)
 	bs.open = slices.DeleteFunc(bs.open, func(o *barrier) bool { return o == b })
 	return b
 }
 
-// halts reports whether the attempt has halted at the cut of a checkpoint that ends the job (rule 6.8).
+// `halts` reports whether the attempt has halted at the cut of a checkpoint that ends the job (rule 6.8).
 func (bs *barriers) halts() bool { return bs.halted != 0 }
 
-// abort forgets a checkpoint, and reports whether it was sealed (rule 6.6). Outcomes come in order and the newest may stand for
-// earlier ones, so earlier barriers that are not cut are forgotten too.
+// `abort` forgets checkpoint n, and reports whether it was sealed (rule 6.6). Outcomes arrive in order, and the newest outcome may
+// imply earlier ones. `abort` therefore also forgets earlier barriers that have not been cut.
 func (bs *barriers) abort(n uint64) (wasSealed bool) {
 	if n >= bs.halted {
 		bs.halted = 0
@@ -95,7 +94,8 @@ func (bs *barriers) abort(n uint64) (wasSealed bool) {
 	return wasSealed
 }
 
-// complete forgets the barriers up to checkpoint n that await their outcome. It returns the barrier of n, or nil if that was not among them.
+// `complete` forgets the barriers up to checkpoint n that await their outcome. It returns the barrier of n, or nil if that barrier
+// was not among them.
 func (bs *barriers) complete(n uint64) (completed *barrier) {
 	bs.completed = max(bs.completed, n)
 	bs.open = slices.DeleteFunc(bs.open, func(b *barrier) bool {

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// barrier makes the cut, or leaves the barrier in the state in which it has to wait.
+// `barrier` makes the cut for b. If the cut has to wait, `barrier` leaves b in the corresponding waiting state.
 func (a *attempt) barrier(b *barrier) error {
 	switch {
 	case b.GetCheckpointId() <= a.barriers.lastCut || a.phase >= phaseFinished:
@@ -20,7 +20,7 @@ func (a *attempt) barrier(b *barrier) error {
 		return nil
 	case !a.mayCut() || !a.checkpoints():
 		a.barriers.enter(b, awaitsCut)
-		a.slot.inbox.poke() // the method settle is called before the next record
+		a.slot.inbox.poke() // the method `settle` is called before the next record
 		return nil
 	}
 	return a.cut(b)
@@ -34,8 +34,8 @@ func (a *attempt) cutAwaited() error {
 	return a.barrier(a.barriers.take(awaitsCut))
 }
 
-// settle waits until the earlier output is safe, and then makes the pending cut. It is called between two records, and no record is
-// processed meanwhile.
+// `settle` waits until the earlier output is safe, and then makes the pending cut. It is called between two records, and no record
+// is processed meanwhile.
 func (a *attempt) settle(ctx context.Context) error {
 	for a.mayCut() && a.barriers.at(awaitsCut) != nil {
 		if a.time.drains(a.barriers.at(awaitsCut)) {
@@ -57,8 +57,8 @@ func (a *attempt) settle(ctx context.Context) error {
 	return nil
 }
 
-// cut makes the cut of a checkpoint between two records (rules 6.1, 6.4 and 6.5). It releases the output of the earlier records,
-// because they are not read again once the checkpoint is complete (rule 6.2).
+// `cut` makes the cut of a checkpoint between two records (rules 6.1, 6.4 and 6.5). It releases the output of the earlier records,
+// because those records are not read again once the checkpoint is complete (rule 6.2).
 func (a *attempt) cut(b *barrier) error {
 	n := b.GetCheckpointId()
 	crashpoint.Hit(crashpoint.BarrierReceived)
@@ -83,8 +83,8 @@ func (a *attempt) cut(b *barrier) error {
 	return nil
 }
 
-// ready sends CheckpointReady after the last flush of the sealed changes, once the earlier output is safe (rule 6.2). The message
-// takes a place in the send window. The result is false if the message cannot be sent yet.
+// `ready` sends CheckpointReady after the last flush of the sealed changes, once the earlier output is safe (rule 6.2). The message
+// occupies a place in the send window. The result is false if the message cannot be sent yet.
 func (a *attempt) ready(b *barrier) bool {
 	if !safe(b.output) {
 		return false
@@ -109,14 +109,14 @@ func (a *attempt) ready(b *barrier) bool {
 	return true
 }
 
-// aborted unseals the changes of a checkpoint that will not complete.
+// `aborted` unseals the changes of a checkpoint that will not complete.
 func (a *attempt) aborted(n uint64) {
 	if a.barriers.abort(n) {
 		a.store.Dissolve()
 	}
 }
 
-// decided publishes the positions of a completed checkpoint (rule 6.7).
+// `decided` publishes the positions of a completed checkpoint (rule 6.7).
 func (a *attempt) decided(n uint64) {
 	if b := a.barriers.complete(n); b != nil {
 		a.reports.covered = true
@@ -124,7 +124,7 @@ func (a *attempt) decided(n uint64) {
 	}
 }
 
-// finish sends Finished after the last flush of a bounded source (rule 8.2). All earlier messages are acknowledged, so there is
+// `finish` sends Finished after the last flush of a bounded source (rule 8.2). All earlier messages are acknowledged, so there is
 // room in the window.
 func (a *attempt) finish() error {
 	operator := a.operatorSnapshot(0)
@@ -142,14 +142,14 @@ func (a *attempt) finish() error {
 	return nil
 }
 
-// passBarrier tells the host that the cut is made. The order of the stream also cuts the output, so earlier output is sent first (rule
-// 12.2).
+// passBarrier tells the host that the cut is made. The message's position in the stream also marks the cut in the output, so
+// earlier output is sent first (rule 12.2).
 func (a *attempt) passBarrier(m *holdfastv1.OperatorMessage) {
 	a.published.send()
 	a.link.send(m)
 }
 
-// safe reports whether the output before the marks can no longer be lost (rule 6.2).
+// `safe` reports whether the output before the given marks can no longer be lost (rule 6.2).
 func safe(marks []mark) bool {
 	return !slices.ContainsFunc(marks, func(m mark) bool {
 		g, err := m.sink.Safe()

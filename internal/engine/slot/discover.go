@@ -12,14 +12,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// finders answer DiscoverSplits. Each has its own goroutine, because a search blocks for as long as the external system is down (rule
-// 4.1).
+// `finders` tracks the searches that answer DiscoverSplits. Each search has its own goroutine, because it blocks for as long as the
+// external system is down (rule 4.1).
 type finders struct {
 	mu      sync.Mutex
 	running map[search]*finder
 }
 
-// search identifies a request for splits. Different requests about the same source run concurrently.
+// A `search` identifies a request for splits. Different requests about the same source run concurrently.
 type search struct {
 	uid     string
 	request uint64
@@ -27,7 +27,7 @@ type search struct {
 
 type finder struct{ cancel context.CancelFunc }
 
-// start begins a search, unless the same request is already being answered on this stream.
+// `start` begins a search, unless the same request is already being answered on this stream.
 func (f *finders) start(ctx context.Context, r *reader, ask *holdfastv1.DiscoverSplits) {
 	src := r.session.cfg.Sources[ask.GetOperatorUid()]
 	if src == nil {
@@ -67,7 +67,7 @@ func (f *finders) done(id search, one *finder) {
 	}
 }
 
-// stop cancels all searches, because the stream that requested them has ended.
+// `stop` cancels all searches, because the stream that requested them has ended.
 func (f *finders) stop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -77,7 +77,7 @@ func (f *finders) stop() {
 	f.running = nil
 }
 
-// find asks a source for its splits or, if a user repositions the source, for the positions at which the splits continue.
+// `find` asks a source for its splits or, if a user repositions the source, for the positions at which the splits continue.
 func find(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits, options source.DiscoverOptions) ([]source.Split, error) {
 	to := ask.GetSought()
 	if to == nil {
@@ -97,7 +97,7 @@ func find(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits
 	return m.FindOffsets(ctx, d)
 }
 
-// discover retries until the source answers. It returns nil if the stream ends first.
+// `discover` asks the source for its splits, and retries until the source answers. It returns nil if the stream ends first.
 func (s *session) discover(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits) *holdfastv1.SplitsFound {
 	found := &holdfastv1.SplitsFound{OperatorUid: ask.GetOperatorUid(), RequestId: ask.GetRequestId()}
 	options := source.DiscoverOptions{ResolveOffsets: ask.GetResolveOffsets(), NewAtFirstOffset: ask.GetNewAtFirstOffset(),

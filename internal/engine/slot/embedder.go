@@ -1,20 +1,20 @@
 package slot
 
 // Embedder is the part of a node that runs slots for a program in the simple mode. Such a slot belongs to its node: it does not
-// offer to move for balance, and it leaves only for the node that has the state of its subtask. When a Go program would switch
+// offer to move for load balancing, and it leaves only for the node that holds its subtask's state. When a Go program would switch
 // to another node, the slot tells its Embedder, which sends the program there. Several goroutines call the methods.
 type Embedder interface {
 	// Gone reports whether the program has disconnected. The slot then sends nothing more, because calls that fail for this
 	// reason must not be reported as failures of user code.
 	Gone() bool
-	// Welcomed passes on the addresses of the cluster from a Welcome. The slot does not use them itself.
+	// Welcomed passes on the cluster addresses from a Welcome. The slot does not use them itself.
 	Welcomed(addresses []string)
-	// Refused reports that the stream to address ended with err before its Welcome.
+	// Refused reports that the stream to the given address ended with err before a Welcome arrived.
 	Refused(address string, err error)
-	// SentAway reports that the node at address asked the slot to leave, and named no other node. If SentAway returns an
+	// SentAway reports that the node at the given address asked the slot to leave, and named no other node. If SentAway returns an
 	// error, the stream ends with that error; otherwise the slot leaves as usual.
 	SentAway(address, why string) error
 }
 
-// gone reports whether the slot works for a program that has disconnected.
+// `gone` reports whether the slot works for a program that has disconnected.
 func (s *session) gone() bool { return s.cfg.Embedder != nil && s.cfg.Embedder.Gone() }

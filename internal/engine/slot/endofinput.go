@@ -7,8 +7,8 @@ import (
 )
 
 // finishUp ends an attempt whose input has ended (rule 8.2). It flushes all changes, waits for the last checkpoint, and waits until
-// the output is released and safe. Then it sends Finished and waits until that is durable. It answers barriers until it sends
-// Finished.
+// the output is released and safe. Then it sends Finished and waits until that message is durable. It answers barriers until it
+// sends Finished.
 func (a *attempt) finishUp(ctx context.Context) error {
 	if err := a.time.end(ctx); err != nil {
 		return err
@@ -62,6 +62,6 @@ func (a *attempt) sendEndOfInput() {
 	}})
 }
 
-// mayFinish reports whether a checkpoint has completed that was cut after the end of the input (rule 8.2). An attempt acknowledges
+// mayFinish reports whether a checkpoint that was cut after the end of the input has completed (rule 8.2). An attempt acknowledges
 // checkpoints in order, so any checkpoint that began after the end qualifies.
 func (a *attempt) mayFinish() bool { return !a.checkpoints() || a.barriers.completed > a.endAfter }

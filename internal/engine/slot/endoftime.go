@@ -28,7 +28,8 @@ func (t *timing) endedThrough() *int64 {
 	return &through
 }
 
-// EndedBefore reports whether an earlier run of the job has reached the end of its input, and has emitted an operator's results for a time.
+// EndedBefore reports whether an earlier run of the job has reached the end of its input, and has emitted an operator's results for
+// the given timestamp.
 func (rt *Runtime) EndedBefore(operatorUID string, time int64) bool {
 	for _, c := range rt.a.assign.GetClosedWindows() {
 		if c.GetOperatorUid() == operatorUID && c.EndedThroughMs != nil {

@@ -17,7 +17,7 @@ func (a *attempt) nextEvent() (event, bool) {
 	return a.slot.nextEvent()
 }
 
-// attend handles all waiting messages between two records, and then sends whatever is due.
+// `attend` handles all waiting messages between two records, and then sends whatever is due.
 func (a *attempt) attend(ctx context.Context) error {
 	for {
 		if ctx.Err() != nil {
@@ -34,7 +34,8 @@ func (a *attempt) attend(ctx context.Context) error {
 	}
 }
 
-// wait blocks between two records until a message or a sink's confirmation arrives. It handles that, and then sends whatever is due.
+// `wait` blocks between two records until a message or a sink's confirmation arrives. It handles what has arrived, and then sends
+// whatever is due.
 func (a *attempt) wait(ctx context.Context) error {
 	for woken := false; ; woken = true {
 		if e, ok := a.nextEvent(); ok {
@@ -61,7 +62,7 @@ func (a *attempt) wait(ctx context.Context) error {
 	}
 }
 
-// handle handles one event. It returns errOver if the attempt was taken away from this slot.
+// `handle` processes one event. It returns errOver if the attempt was taken away from this slot.
 func (a *attempt) handle(e event) error {
 	switch {
 	case e.fatal != nil:
@@ -96,7 +97,7 @@ func (a *attempt) handle(e event) error {
 	return a.handleCurrent(e.msg)
 }
 
-// handleCurrent handles the messages that count only if they have the current token (rule 3.8).
+// handleCurrent handles the messages that are valid only if they carry the current token (rule 3.8).
 func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 	if t, ok := tokenOf(msg); !ok || !a.current(t) {
 		return nil
@@ -141,7 +142,7 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 	return nil
 }
 
-// end ends the attempt, and discards the output that it has held back.
+// `end` ends the attempt, and discards the output that the attempt has held back.
 func (a *attempt) end() error {
 	a.phase = phaseEnded
 	a.direct.pending = nil
@@ -175,7 +176,7 @@ func tokenOf(msg *holdfastv1.HostMessage) (uint64, bool) {
 	return 0, false
 }
 
-// resume continues the attempt under a new token. Every frame that the log had not applied is sent again, with the same seq (rule
+// `resume` continues the attempt under a new token. Every frame that the log had not applied is sent again, with the same seq (rule
 // 7.2).
 func (a *attempt) resume(gen uint64, r *holdfastv1.Resume) error {
 	if r.GetAttempt() != a.id {
@@ -204,5 +205,5 @@ func (a *attempt) resume(gen uint64, r *holdfastv1.Resume) error {
 	return nil
 }
 
-// current reports whether a message from the host has the attempt's current token (rule 3.8).
+// `current` reports whether a message from the host carries the attempt's current token (rule 3.8).
 func (a *attempt) current(token uint64) bool { return token == a.link.token }

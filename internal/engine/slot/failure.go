@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxErrorText keeps a failure far below the limit of a message.
+// maxErrorText keeps a failure report far below the message size limit.
 const maxErrorText = 8 << 10
 
 // Errors that end an attempt without being failures.
@@ -24,7 +24,7 @@ var (
 	errDrain = errors.New("the program is stopping")
 )
 
-// failure is an error with the details that the host needs.
+// A `failure` is an error with the details that the host needs.
 type failure struct {
 	class    holdfastv1.FailureClass
 	reason   holdfastv1.ErrorReason
@@ -35,7 +35,7 @@ type failure struct {
 func (f *failure) Error() string { return f.err.Error() }
 func (f *failure) Unwrap() error { return f.err }
 
-// userFailure wraps an error that user code has returned or run into as a failure.
+// userFailure converts an error that user code has returned or encountered into a failure.
 func userFailure(err error) *failure {
 	var f *failure
 	if errors.As(err, &f) {
@@ -127,7 +127,7 @@ func stackOf(err error) string {
 	return ""
 }
 
-// withStack returns the metadata of an error with its stack, if it has one.
+// withStack adds the stack of err, if there is one, to the given metadata and returns the result.
 func withStack(metadata map[string]string, err error) map[string]string {
 	all := map[string]string{}
 	if stack := stackOf(err); stack != "" {

@@ -9,11 +9,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// getter asks the host for state, one Get at a time.
+// A `getter` asks the host for state, one Get at a time.
 type getter struct {
 	link  *uplink
 	store *workingcopy.Store
-	// The field open is nil between two Gets.
+	// `open` is nil between two Gets.
 	open   *openGet
 	lastID uint64
 }
@@ -22,12 +22,12 @@ type getter struct {
 type openGet struct {
 	id      uint64
 	request *workingcopy.Request
-	// The field timers is set instead of the field request if the Get asks for due timers.
+	// `timers` is set instead of `request` if the Get asks for due timers.
 	timers                timerQuestion
 	byHostClock, answered bool
 }
 
-// fetch requests every missing key and waits for the answers. No record is processed meanwhile, so no key is processed while its
+// `fetch` requests every missing key and waits for the answers. No record is processed meanwhile, so no key is processed while its
 // Get is pending (rule 5.3). Between records, barriers are still answered.
 func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) error {
 	for {
@@ -55,7 +55,8 @@ func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) e
 	}
 }
 
-// ask sends the open Get with a new number, so that a late answer to an earlier Get cannot be mistaken for its answer.
+// `ask` sends the open Get with a new number, so that a late answer to an earlier Get cannot be mistaken for the answer to this
+// one.
 func (g *getter) ask() {
 	g.lastID++
 	g.open.id = g.lastID
@@ -76,7 +77,7 @@ func (g *openGet) sections() []*holdfastv1.KeySection {
 	return []*holdfastv1.KeySection{q}
 }
 
-// answer fills the entries that wait for this answer (rule 5.2).
+// `answer` fills the entries that are waiting for the Values message v (rule 5.2).
 func (g *getter) answer(v *holdfastv1.Values) error {
 	if g.open == nil || v.GetRequestId() != g.open.id {
 		return nil
@@ -94,7 +95,7 @@ func (g *getter) answer(v *holdfastv1.Values) error {
 	return nil
 }
 
-// fetchInRecord is like fetch, but is called in the middle of a record.
+// fetchInRecord is like `fetch`, but is called in the middle of a record.
 func (a *attempt) fetchInRecord() error {
 	return a.inRecord(func(ctx context.Context) error { return a.fetch(ctx, a.waitInRecord) })
 }

@@ -8,22 +8,22 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// flusher decides when the changes of the working copy go to the host, and sends them.
+// A `flusher` decides when the changes of the working copy go to the host, and sends them.
 type flusher struct {
 	store *workingcopy.Store
 	link  *uplink
-	// mostBytes limits the size of the unflushed changes, and the field delay limits their age.
+	// mostBytes limits the size of the unflushed changes, and `delay` limits their age.
 	mostBytes int
 	delay     time.Duration
-	// The flag active is set during a flush, and the field left is the number of changes that the flush still has to send. Changes
-	// that are made meanwhile belong to the next flush. Otherwise this flush would never end.
+	// `active` is set during a flush. `left` is the number of changes that the flush still has to send. Changes that are made
+	// meanwhile belong to the next flush. Otherwise this flush would never end.
 	active     bool
 	left       int
 	dirtySince time.Time
 }
 
-// flushDelay returns how long a change may wait for its flush. With checkpoints, no output waits for a flush. The delay then spreads
-// the work over a long interval, and avoids flushing a key twice within a short one.
+// flushDelay returns how long a change may wait for its flush. With checkpoints, no output waits for a flush. The delay then
+// spreads the work over a long checkpoint interval, and avoids flushing a key twice within a short one.
 func flushDelay(cfg *Config, checkpoints bool) time.Duration {
 	if checkpoints {
 		return 5 * cfg.FlushDelay
@@ -33,13 +33,13 @@ func flushDelay(cfg *Config, checkpoints bool) time.Duration {
 
 func (f *flusher) start() { f.active, f.left = true, f.store.Pending() }
 
-// reset ends a flush after its changes have been sent or sealed.
+// `reset` ends a flush after its changes have been sent or sealed.
 func (f *flusher) reset() { f.active, f.dirtySince = false, time.Time{} }
 
-// full reports whether no record may be processed before some changes are flushed.
+// `full` reports whether some changes must be flushed before the next record may be processed.
 func (f *flusher) full() bool { return f.store.UnflushedBytes() >= f.mostBytes }
 
-// due returns the time by which the oldest change must be flushed.
+// `due` returns the time by which the oldest change must be flushed.
 func (f *flusher) due() (time.Time, bool) {
 	return f.dirtySince.Add(f.delay), !f.dirtySince.IsZero() && !f.active
 }
@@ -89,20 +89,20 @@ func (f *flusher) sendFrame() bool {
 	return true
 }
 
-// pump sends the sealed changes and their CheckpointReady, and then newer changes if they are due (rules 6.2 and 5.8).
+// `pump` sends the sealed changes and their CheckpointReady, and then newer changes if they are due (rules 6.2 and 5.8).
 func (a *attempt) pump() {
 	if b := a.barriers.at(sealed); b == nil || a.flusher.sendSeal() && a.ready(b) {
 		a.flusher.sendDue()
 	}
 }
 
-// flushTime returns the time at which pump must be called to flush the oldest change.
+// flushTime returns the time at which `pump` must be called to flush the oldest change.
 func (a *attempt) flushTime() (time.Time, bool) {
 	at, due := a.flusher.due()
 	return at, due && a.barriers.at(sealed) == nil
 }
 
-// acknowledge handles a cumulative acknowledgement (rules 5.5 and 6.3).
+// `acknowledge` handles a cumulative acknowledgement (rules 5.5 and 6.3).
 func (a *attempt) acknowledge(through uint64) error {
 	if err := a.link.acknowledge(through); err != nil {
 		return err

@@ -9,20 +9,22 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// event is what the reading goroutine hands to the processing one. Exactly one of the fields welcome, msg, fatal and lost is set.
+// An `event` is passed from the reading goroutine to the processing goroutine. Exactly one of the fields `welcome`, `msg`, `fatal`
+// and `lost` is set.
 type event struct {
 	// gen is the sequence number of the stream that the event came from.
 	gen     uint64
 	welcome *holdfastv1.Welcome
 	msg     *holdfastv1.HostMessage
-	// restored is the operator state of an Assign.
+	// `restored` holds the operator state of an Assign.
 	restored []*holdfastv1.OperatorState
-	// inputs receives the records that other subtasks send to the attempt of an Assign.
+	// `inputs` receives the records that other subtasks send to the attempt of an Assign.
 	inputs *inputs
-	// assigned is a context that the inbox sets for an Assign. It is cancelled as soon as an event arrives that ends that attempt.
+	// `assigned` is a context that the inbox sets for an Assign. It is cancelled as soon as an event arrives that ends that
+	// attempt.
 	assigned context.Context
 	fatal    error
-	// lost is set if the stream has ended, and with it the attempt that was bound to it.
+	// `lost` is set if the stream has ended, which also ends the attempt that was bound to the stream.
 	lost bool
 }
 
@@ -31,16 +33,16 @@ type event struct {
 type inbox struct {
 	mu     sync.Mutex
 	events []event
-	// attention is set while an event waits for the processing goroutine. That goroutine checks it after each record, where it can
-	// afford only one load.
+	// `attention` is set while an event waits for the processing goroutine. That goroutine checks the flag after each record, where
+	// it can afford only one atomic load.
 	attention atomic.Bool
 	wake      chan struct{}
-	// The channel stuck is closed if an event that ends the attempt is not taken within the time in the field patience, which means
-	// that user code does not return.
+	// `stuck` is closed if an event that ends the attempt is not taken within `patience`. This means that user code is not
+	// returning.
 	stuck    chan struct{}
 	patience time.Duration
 	waiting  *time.Timer
-	// unassign cancels the context of the newest Assign.
+	// `unassign` cancels the context of the newest Assign.
 	unassign context.CancelFunc
 }
 
@@ -76,7 +78,7 @@ func (e event) endsAttempt() bool {
 	return e.lost
 }
 
-// poke asks for the attention of the processing goroutine without an event.
+// `poke` asks for the attention of the processing goroutine without an event.
 func (b *inbox) poke() {
 	b.attention.Store(true)
 	select {
@@ -85,7 +87,7 @@ func (b *inbox) poke() {
 	}
 }
 
-// take removes and returns all events, and clears the attention flag.
+// `take` removes and returns all events, and clears the attention flag.
 func (b *inbox) take() []event {
 	b.attention.Store(false)
 	b.mu.Lock()

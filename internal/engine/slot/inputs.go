@@ -11,11 +11,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// inputs is the queue of records that other subtasks have sent to an attempt (section 14 of the protocol). It is separate from the
-// inbox, so that events can overtake the records. The host bounds its size.
+// `inputs` is the queue of records that other subtasks have sent to an attempt (section 14 of the protocol). It is separate from
+// the inbox, so that events can overtake the records. The host bounds the queue's size.
 type inputs struct {
 	token uint64
-	// moved is set if the chain has no source.
+	// `moved` is set if the chain has no source.
 	moved bool
 	mu    sync.Mutex
 	queue []*holdfastv1.HostMessage
@@ -24,7 +24,7 @@ type inputs struct {
 
 func newInputs(token uint64) *inputs { return &inputs{token: token, more: make(chan struct{}, 1)} }
 
-// put appends an Input or a Watermark to the queue, which keeps them in order.
+// `put` appends an Input or a Watermark to the queue, which keeps them in order.
 func (q *inputs) put(m *holdfastv1.HostMessage) {
 	q.mu.Lock()
 	q.queue = append(q.queue, m)
@@ -35,7 +35,7 @@ func (q *inputs) put(m *holdfastv1.HostMessage) {
 	}
 }
 
-// next waits for the next message. It returns nil if ctx ends.
+// `next` waits for the next message. It returns nil if ctx ends.
 func (q *inputs) next(ctx context.Context) *holdfastv1.HostMessage {
 	for {
 		q.mu.Lock()
@@ -71,7 +71,7 @@ func startInputs(ctx context.Context, a *attempt) *poller {
 	return p
 }
 
-// feed converts inputs into batches, one batch ahead of the processing. The split of each record is the index of its edge.
+// `feed` converts inputs into batches, one batch ahead of the processing. The split of each record is the index of its edge.
 func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 	var room columnRoom
 	for b := p.takeEmpty(ctx); b != nil; b = p.takeEmpty(ctx) {
@@ -113,7 +113,7 @@ type columnRoom struct {
 
 var errColumns = errors.New("the host sent a batch whose columns have different lengths")
 
-// fill appends the records of a batch, with the offsets that they have in their sources.
+// `fill` appends the records of the batch `from` to the batch `to`. Each record keeps the offset that it has in its source.
 func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split int) (origins, error) {
 	keys, values, times := from.GetKeyLengths(), from.GetValueLengths(), from.GetTimestampsMs()
 	if len(values) != len(keys) || len(times) != len(keys) {
@@ -139,7 +139,7 @@ func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split 
 	return began, nil
 }
 
-// place returns the bounds of a cell in a column, and the offset of the next cell.
+// `place` returns the bounds of a cell in a column, and the offset of the next cell.
 func place(at int, length uint32) (from, to int32, next int) {
 	if length == 0 {
 		return source.Null, source.Null, at
@@ -148,7 +148,7 @@ func place(at int, length uint32) (from, to int32, next int) {
 	return int32(at), int32(next), next
 }
 
-// edges returns the input edges of an attempt as the splits that records refer to.
+// `edges` returns the input edges of an attempt as the splits that records refer to.
 func edges(a *holdfastv1.Assign) (out []source.Split) {
 	for _, e := range a.GetInputs() {
 		out = append(out, source.Split{Topic: e.GetFromUid(), Partition: e.GetInput()})
@@ -156,7 +156,7 @@ func edges(a *holdfastv1.Assign) (out []source.Split) {
 	return out
 }
 
-// The method took notes that the last record of an input has been processed.
+// `took` records that the last record of an input has been processed.
 func (a *attempt) took(seq uint64) {
 	a.at = inputPlace{seq: seq + 1}
 	a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_InputProcessed{

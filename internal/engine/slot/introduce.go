@@ -10,8 +10,8 @@ import (
 // introduceEvery is how often a slot tries to reach its local agent while its stream is connected to another node.
 const introduceEvery = 2 * time.Second
 
-// introduce announces this slot to the agent at a socket, as soon as the agent answers. The leader then knows where the stream
-// belongs, and moves it there when the move costs nothing (rule 3.9).
+// `introduce` announces this slot to the agent at the given socket, as soon as the agent answers. The leader then knows where the
+// stream belongs, and moves the stream there when the move costs nothing (rule 3.9).
 func (s *session) introduce(ctx context.Context, socket string) {
 	for {
 		select {

@@ -4,14 +4,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// limits holds the limits of docs/protocol.md, section 10.
+// `limits` holds the limits defined in docs/protocol.md, section 10.
 type limits struct {
 	message, key, value  int
 	flush, inFlightBytes int
 	inFlight, getKeys    int
 	operatorState        int
 	outputsInFlight      int
-	// divides is set if lists and maps may exceed the size limit of a value.
+	// `divides` is set if lists and maps may exceed the size limit of a value.
 	divides bool
 }
 

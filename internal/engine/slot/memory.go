@@ -12,18 +12,18 @@ import (
 // leastDirtyBytes is the amount of changes that may always accumulate before a flush, however small the working copy's budget is.
 const leastDirtyBytes = 256 << 10
 
-// memoryShare keeps the working copy of an attempt within its size.
+// memoryShare keeps the working copy of an attempt within its size limit.
 type memoryShare struct {
 	cfg     *Config
 	store   *workingcopy.Store
 	flusher *flusher
-	// account is the working copy's share of a node's memory budget. It is nil outside a node.
+	// `account` is the working copy's share of a node's memory budget. It is nil outside a node.
 	account *budget.Account
 	// evictedTo is the size of the working copy after the last eviction.
 	evictedTo int
 }
 
-// evict shrinks the working copy to its configured size or, in the simple mode, to the memory that the node grants it. The caller
+// `evict` shrinks the working copy to its configured size or, in the simple mode, to the memory that the node grants it. The caller
 // must not hold any entry across the call.
 func (m *memoryShare) evict() {
 	if m.account != nil {
@@ -47,7 +47,8 @@ func (m *memoryShare) evictInNode() {
 	}
 }
 
-// grown returns how many bytes the last run has added to a working copy in a node. Runs are kept short enough for its room.
+// `grown` returns the number of bytes that the last run has added to a working copy in a node. Runs are kept short enough to fit
+// into the working copy's memory.
 func (m *memoryShare) grown() int {
 	if m.account == nil {
 		return 0

@@ -26,9 +26,9 @@ const (
 	exitRefused = 78
 )
 
-// RunSources has a node run the sources of a plan (docs/simple-mode.md, S18), and moves to the next node when one fails. It returns
-// when ctx ends or the job no longer needs the sources. Of cfg it uses only Dial, Addresses, ProcessID and Logger. The function
-// answer is called concurrently, for each call of the node.
+// RunSources asks a node to run the sources of a plan (docs/simple-mode.md, S18), and moves to the next node when one fails. It
+// returns when ctx ends or the job no longer needs the sources. It uses only the Dial, Addresses, ProcessID and Logger fields of
+// cfg. `answer` is called concurrently, once for each call from the node.
 //
 // # Errors
 //
@@ -77,7 +77,7 @@ func endOfSources(end *simplev1.End) error {
 	return f
 }
 
-// runSourcesAt runs one stream until it receives End or fails.
+// runSourcesAt runs one stream until End arrives or the stream fails.
 func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev1.Plan, answer func(*simplev1.Call) *simplev1.Answer) (*simplev1.End, error) {
 	conn, err := cfg.Dial(address)
 	if err != nil {
@@ -137,8 +137,8 @@ func withoutKey(line string) string {
 	return message + line[len(quoted):]
 }
 
-// answerNode sends answers and heartbeat echoes, and sends Stop when the program ends. It leaves it to the reader to report a
-// broken stream.
+// answerNode sends answers and heartbeat echoes, and sends Stop when the program ends. A broken stream is reported by the reader,
+// not by answerNode.
 func answerNode(program, streamCtx context.Context, stream simplev1.SimpleService_RunClient, echoes <-chan struct{}, answers <-chan *simplev1.Answer) {
 	for stop := program.Done(); ; {
 		select {

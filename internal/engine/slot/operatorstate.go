@@ -39,7 +39,7 @@ func (a *attempt) operatorSnapshot(checkpoint uint64) operatorSnapshot {
 	return operatorSnapshot{states: states}
 }
 
-// assigning is an Assign that waits for RestoredOperatorState messages (rule 4.6).
+// `assigning` holds an Assign that waits for RestoredOperatorState messages (rule 4.6).
 type assigning struct {
 	msg      *holdfastv1.HostMessage
 	assign   *holdfastv1.Assign
@@ -47,8 +47,8 @@ type assigning struct {
 	states   []*holdfastv1.OperatorState
 }
 
-// assigned handles an Assign. The slot does not hold the attempt until all of its operator state has arrived. If the stream breaks
-// before that, there is nothing to resume.
+// `assigned` handles an Assign. The slot does not hold the attempt until all of the attempt's operator state has arrived. If the
+// stream breaks before that, there is nothing to resume.
 func (r *reader) assigned(msg *holdfastv1.HostMessage, a *holdfastv1.Assign) {
 	r.assigning = &assigning{msg: msg, assign: a}
 	r.inputs = newInputs(a.GetFencingToken())
@@ -56,7 +56,7 @@ func (r *reader) assigned(msg *holdfastv1.HostMessage, a *holdfastv1.Assign) {
 	r.begin()
 }
 
-// restored receives a part of the operator state for the newest assignment.
+// `restored` receives a part of the operator state for the newest assignment.
 func (r *reader) restored(m *holdfastv1.RestoredOperatorState) {
 	g := r.assigning
 	if g == nil || g.assign.GetFencingToken() != m.GetFencingToken() {
@@ -67,7 +67,7 @@ func (r *reader) restored(m *holdfastv1.RestoredOperatorState) {
 	r.begin()
 }
 
-// begin passes the assignment on once all of its operator state has arrived.
+// `begin` passes the assignment on once all of its operator state has arrived.
 func (r *reader) begin() {
 	g := r.assigning
 	if g.messages < g.assign.GetOperatorStateMessages() {

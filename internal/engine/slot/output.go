@@ -18,7 +18,7 @@ type Output struct {
 	Sink Sink
 	// If Waits is set, a checkpoint waits until Sink has confirmed the records before its cut.
 	Waits bool
-	// Large is set if Buf has grown for a large record, so that its memory is not kept.
+	// Large is set if Buf has grown for a large record. The buffer's memory is then not kept for reuse.
 	Large bool
 }
 
@@ -49,12 +49,12 @@ type pendingOutput struct {
 
 // directOutput is the output that the process writes itself, without the host: standard output, and sinks that are not exactly-once.
 type directOutput struct {
-	// task is nil until the task has been created.
+	// `task` is nil until the task has been created.
 	task    Task
 	pending []pendingOutput
 }
 
-// hold keeps the output of the records so far until everything through seq is durable.
+// `hold` holds back the output of the records so far until everything through seq is durable.
 func (d *directOutput) hold(seq uint64) {
 	for _, o := range d.task.Outputs() {
 		if len(o.Buf) > 0 {
@@ -64,7 +64,7 @@ func (d *directOutput) hold(seq uint64) {
 	}
 }
 
-// write hands the buffered output to the writers.
+// `write` hands the buffered output to the writers.
 func (d *directOutput) write() error {
 	for _, o := range d.task.Outputs() {
 		if len(o.Buf) == 0 {
@@ -78,7 +78,7 @@ func (d *directOutput) write() error {
 	return nil
 }
 
-// release writes the output that was waiting for the frames through seq to become durable.
+// `release` writes the output that was waiting for the frames through seq to become durable.
 func (d *directOutput) release(seq uint64) error {
 	for len(d.pending) > 0 && d.pending[0].seq <= seq {
 		o := d.pending[0]
@@ -90,7 +90,7 @@ func (d *directOutput) release(seq uint64) error {
 	return nil
 }
 
-// write calls a writer, which may be user code.
+// `write` passes buf to w, which may be user code.
 func write(w io.Writer, buf []byte) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -103,13 +103,13 @@ func write(w io.Writer, buf []byte) (err error) {
 	return nil
 }
 
-// mark identifies a generation of a sink's output that must become safe.
+// A `mark` identifies a generation of a sink's output that must become safe.
 type mark struct {
 	sink       Sink
 	generation uint64
 }
 
-// mark ends the current generation of output. If the flag all is set, it does so for every sink, and otherwise only for the sinks
+// `mark` ends the current generation of output. If `all` is set, this applies to every sink. Otherwise it applies only to the sinks
 // that checkpoints wait for.
 func (d *directOutput) mark(all bool) []mark {
 	var marks []mark
@@ -121,7 +121,7 @@ func (d *directOutput) mark(all bool) []mark {
 	return marks
 }
 
-// check returns a failure if any sink has failed.
+// `check` returns a failure if any sink has failed.
 func (d *directOutput) check() error {
 	if d.task == nil {
 		return nil
@@ -144,7 +144,7 @@ func (d *directOutput) hasSinks() bool {
 	return d.task != nil && slices.ContainsFunc(d.task.Outputs(), func(o *Output) bool { return o.Sink != nil })
 }
 
-// full reports whether no further record should be processed for now.
+// `full` reports whether record processing should pause.
 func (d *directOutput) full() bool {
 	for _, o := range d.task.Outputs() {
 		if o.Sink != nil && o.Sink.Full() {

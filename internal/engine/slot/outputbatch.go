@@ -21,12 +21,12 @@ const (
 // outputBatch builds the columns of an OutputBatch. Its memory is reused for the next batch.
 type outputBatch struct {
 	columns holdfastv1.OutputBatch
-	// bytes is an upper bound for the batch's size in a message.
+	// `bytes` is an upper bound for the batch's size in a message.
 	bytes int
-	// room is the buffer for header values.
+	// `room` is the buffer for header values.
 	room    []byte
 	origins originColumns
-	// unstamped are the records that still need a timestamp.
+	// `unstamped` lists the records that still need a timestamp.
 	unstamped []int
 }
 
@@ -41,7 +41,7 @@ func sizeOfRecord(r *sink.Record) int {
 	return n
 }
 
-// add appends a copy of a record. topic is the index of its topic, and size comes from sizeOfRecord.
+// `add` appends a copy of r. `topic` is the index of the record's topic, and `size` comes from sizeOfRecord.
 func (b *outputBatch) add(r *sink.Record, topic uint32, size int) {
 	var at int64
 	if r.Timestamp.IsZero() {
@@ -57,7 +57,7 @@ func (b *outputBatch) add(r *sink.Record, topic uint32, size int) {
 	b.addHeaders(b.records()-1, r.Headers)
 }
 
-// stamp sets the current time on the records that have no timestamp. It reads the clock once per batch, because one read costs a
+// `stamp` sets the current time on the records that have no timestamp. It reads the clock once per batch, because one read costs a
 // quarter as much as all other work for a record.
 func (b *outputBatch) stamp() {
 	if len(b.unstamped) == 0 {
@@ -70,7 +70,7 @@ func (b *outputBatch) stamp() {
 	b.unstamped = b.unstamped[:0]
 }
 
-// addRow is like add, for a record without headers.
+// addRow is like `add`, for a record without headers.
 func (b *outputBatch) addRow(key, value []byte, timestampMillis int64, topic uint32, partition int32, size int) {
 	c := &b.columns
 	n := len(c.KeyLengths)
@@ -85,7 +85,7 @@ func (b *outputBatch) addRow(key, value []byte, timestampMillis int64, topic uin
 	c.Partitions = sparse(c.Partitions, n, partition, byKey)
 }
 
-// cell returns the encoded length of a cell: its length plus one, or 0 for null.
+// `cell` returns the encoded length of a cell: its length plus one, or 0 for null.
 func cell(v []byte) uint32 {
 	if v == nil {
 		return 0
@@ -93,7 +93,7 @@ func cell(v []byte) uint32 {
 	return uint32(len(v)) + 1
 }
 
-// sparse appends the n-th value to a column that is omitted as long as all its values equal the usual value.
+// `sparse` appends v as the n-th value of a column. The column is omitted as long as all its values equal `usual`.
 func sparse[T comparable](column []T, n int, v, usual T) []T {
 	if len(column) == 0 && v == usual {
 		return column
@@ -124,7 +124,7 @@ func (b *outputBatch) addHeaders(record int, headers []sink.Header) {
 	}
 }
 
-// The function again extends a list by one element, and reuses the message that was previously at that index, if any.
+// `again` extends a list by one element, and reuses the message that was previously at that index, if any.
 func again[T any](list *[]*T) *T {
 	n := len(*list)
 	if n < cap(*list) {
@@ -138,7 +138,7 @@ func again[T any](list *[]*T) *T {
 	return (*list)[n]
 }
 
-// reset forgets the records and keeps the memory.
+// `reset` removes all records, but keeps the memory for reuse.
 func (b *outputBatch) reset() {
 	c := &b.columns
 	c.KeyLengths, c.Keys, c.ValueLengths, c.Values = c.KeyLengths[:0], c.Keys[:0], c.ValueLengths[:0], c.Values[:0]

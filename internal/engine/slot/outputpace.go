@@ -5,19 +5,18 @@ import (
 	"time"
 )
 
-// Batches for other subtasks start at leastBatch bytes. They grow if an answer arrives within the constant soon, and shrink if it
-// takes longer than the constant late. Both times exclude the round trip to the node.
+// Batches for other subtasks start at leastBatch bytes. They grow if an answer arrives within the constant `soon`, and shrink if it
+// takes longer than the constant `late`. Both times exclude the round trip to the node.
 const soon, late, leastBatch = 100 * time.Millisecond, 500 * time.Millisecond, 512
 
-// pace limits the size of a batch for other subtasks. Batches stay small until the receivers have proved quick, because an aligned cut
-// must wait for every record that is queued before a slow function (rule 14.3).
+// `pace` limits the size of a batch for other subtasks. Batches stay small until the receivers have proved quick, because an
+// aligned cut must wait for every record that is queued before a slow function (rule 14.3).
 type pace struct {
 	room int // bytes of a batch
-	// The field since is the first output_seq that was sent with the current size limit. The field full is the output_seq of the
-	// newest full batch.
+	// `since` is the first output_seq that was sent with the current size limit. `full` is the output_seq of the newest full batch.
 	since, full uint64
 	sentAt      [64]time.Time // by output_seq
-	// The field way is the time of the quickest answer, capped at the constant late. It is 0 before the first answer.
+	// `way` is the latency of the quickest answer, capped at the constant `late`. It is 0 before the first answer.
 	way time.Duration
 }
 
@@ -28,8 +27,8 @@ func (p *pace) sent(seq uint64, full bool) {
 	}
 }
 
-// answered adjusts the size limit once all batches up to a given output_seq have been answered. The parameter sent is the newest
-// batch that was sent.
+// `answered` adjusts the size limit once all batches up to the output_seq `through` have been answered. `sent` is the newest batch
+// that was sent.
 func (p *pace) answered(through, sent uint64) {
 	if through < p.since || sent-through >= uint64(len(p.sentAt)) {
 		return

@@ -19,21 +19,21 @@ type poller struct {
 	// Two batches circulate between these channels.
 	full  chan *polled
 	empty chan *polled
-	// reader is nil if the records come from other subtasks.
+	// `reader` is nil if the records come from other subtasks.
 	reader *reading.Reader
-	// memory is nil outside a node.
+	// `memory` is nil outside a node.
 	memory *budget.Buffer
 }
 
-// polled is a step of the source, an input from other subtasks, or a watermark.
+// `polled` holds a step of the source, an input from other subtasks, or a watermark.
 type polled struct {
 	reading.Step
-	// opened is set for the step that has opened the source.
+	// `opened` is set for the step that has opened the source.
 	opened bool
-	// input is the input_seq of records from other subtasks, and origins says where those records began.
+	// `input` is the input_seq of records from other subtasks. `origins` says which source splits those records came from.
 	input   uint64
 	origins origins
-	// watermark is set instead of records.
+	// `watermark` is set if the item is a watermark instead of records.
 	watermark *holdfastv1.Watermark
 }
 
@@ -76,7 +76,7 @@ func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 	return p
 }
 
-// read delivers the steps of the source until it ends or fails, or ctx ends.
+// `read` delivers the source's steps until the source ends or fails, or until ctx ends.
 func (p *poller) read(ctx context.Context) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -98,7 +98,7 @@ func (p *poller) read(ctx context.Context) {
 	}
 }
 
-// takeEmpty waits for a batch to fill. It returns nil if ctx ends.
+// takeEmpty waits for an empty batch that the poller can fill. It returns nil if ctx ends.
 func (p *poller) takeEmpty(ctx context.Context) *polled {
 	select {
 	case b := <-p.empty:
@@ -108,7 +108,7 @@ func (p *poller) takeEmpty(ctx context.Context) *polled {
 	}
 }
 
-// deliver hands a batch to the processing goroutine, and reports whether polling is to continue.
+// `deliver` hands a batch to the processing goroutine, and reports whether polling should continue.
 func (p *poller) deliver(ctx context.Context, b *polled) bool {
 	continues := b.Err == nil
 	select {

@@ -14,7 +14,7 @@ const peekEvery = 100 * time.Millisecond
 // Probe returns the collector of the attempt's metrics, times and samples.
 func (rt *Runtime) Probe() *probe.Attempt { return rt.a.probe }
 
-// MeasureTimes starts sampling which operator runs. The parameter at points to the task's index into uids.
+// MeasureTimes starts sampling which operator runs. `at` points to the task's current index into `uids`.
 func (rt *Runtime) MeasureTimes(uids []string, at *int) {
 	rt.a.probe.StartSampling(uids, func() string {
 		if running, i := glance(&rt.a.userCode, at); running && i < len(uids) {
@@ -24,8 +24,8 @@ func (rt *Runtime) MeasureTimes(uids []string, at *int) {
 	})
 }
 
-// glance reads two variables of the processing goroutine without synchronization, which would cost an atomic store for each record and
-// function. Go's memory model guarantees that a read of one word returns a value that was written.
+// `glance` reads two variables of the processing goroutine without synchronization. Synchronization would cost an atomic store for
+// each record and function. Go's memory model guarantees that a read of one word returns a value that was written.
 //
 //go:norace
 //go:noinline
@@ -45,7 +45,7 @@ func (rt *Runtime) SampleFailed(operatorUID string, e *RecordError) {
 	})
 }
 
-// peek opens a tap, and sends its samples without waiting for the next regular heartbeat (rule 18.4).
+// `peek` opens a tap, and sends its samples without waiting for the next regular heartbeat (rule 18.4).
 func (s *session) peek(ctx context.Context, gen uint64, p *holdfastv1.Peek) {
 	wait := time.Duration(p.GetWaitMs()) * time.Millisecond
 	s.samples.Tap(p.GetOperator()).Open(p.GetLimit(), wait)
@@ -78,7 +78,8 @@ func (s *session) addReports(h *holdfastv1.Heartbeat) {
 	}
 }
 
-// sendReports sends the samples and log lines at once. An attempt calls it before it ends, because its process may end with it.
+// sendReports sends the samples and log lines at once. An attempt calls sendReports before ending, because the process may exit
+// along with the attempt.
 func (a *attempt) sendReports() {
 	if s := a.slot.session; s.takesReports.Load() {
 		s.beat(a.link.gen)

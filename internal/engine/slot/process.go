@@ -122,7 +122,7 @@ func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 	return nil
 }
 
-// collect runs the first step for the records that start at the given index, and returns the end index of the run.
+// `collect` collects the records that start at the given index, and returns the end index of the run.
 func (a *attempt) collect(b *source.Batch, from int) (int, error) {
 	a.task.Reset()
 	size := a.runs.next()
@@ -152,7 +152,7 @@ func (a *attempt) collect(b *source.Batch, from int) (int, error) {
 	return from + n, nil
 }
 
-// process completes records of the run that began at the given index, starting with record i. It returns the index of the next
+// `process` processes records of the run that began at index `from`, starting with record i. It returns the index of the next
 // record.
 func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	a.userCode, a.inRecords = true, true
@@ -188,14 +188,14 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	return i, nil
 }
 
-// full reports whether the next record must wait until the host has acknowledged more changes or output. If a cut waits for the
+// `full` reports whether the next record must wait until the host has acknowledged more changes or output. If a cut waits for the
 // current batch, the rest of that batch may exceed the window, because room may come only after the checkpoint (rule 12.3).
 func (a *attempt) full() bool {
 	return a.flusher.full() || a.published.full() && !a.delaysCut()
 }
 
 // mayGoOn reports whether the next record can be processed without any other work first. It costs a few loads, and inlines the
-// checks of the method full to save a call.
+// checks of the method `full` to save a call.
 func (a *attempt) mayGoOn() bool {
 	return !a.slot.inbox.attention.Load() && !a.flusher.full() && (!a.published.full() || a.delaysCut()) && !a.barriers.halts()
 }

@@ -38,7 +38,7 @@ type Task interface {
 	Failing() (record int, operator string)
 	// Outputs returns the output that the task has written since the last call. The caller takes over the buffers.
 	Outputs() []*Output
-	// Snapshot returns the current operator state, and is called between two calls of Process. checkpoint is 0 at the end of the
+	// Snapshot returns the current operator state, and is called between two calls of Process. `checkpoint` is 0 at the end of the
 	// source. The result does not change afterwards.
 	Snapshot(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
 	// Close closes the user code. It is also called after an error.
@@ -57,11 +57,11 @@ type Run struct {
 	splits   []source.Split
 	from, to int
 	origins  origins
-	// moved is set if the records come from other subtasks.
+	// `moved` is set if the records come from other subtasks.
 	moved bool
-	// times holds the timestamps that the program has assigned. It is nil if the program assigns none.
+	// `times` holds the timestamps that the program has assigned. It is nil if the program assigns none.
 	times, timeRoom []int64
-	// revisions are the records of a source that the task has marked as revisions.
+	// `revisions` holds the source records that the task has marked as revisions.
 	revisions map[int]bool
 }
 
@@ -165,7 +165,7 @@ func (rt *Runtime) SubtaskIndex() int { return int(rt.a.assign.GetSubtaskIndex()
 // Parallelism returns the number of subtasks.
 func (rt *Runtime) Parallelism() int { return int(rt.a.assign.GetParallelism()) }
 
-// Attempt returns the number of the attempt. Numbers rise across all subtasks.
+// Attempt returns the number of the attempt. Attempt numbers increase across all subtasks.
 func (rt *Runtime) Attempt() uint64 { return rt.a.id }
 
 // Reading returns the id of the job's newest reading (rule 8.8), or "".
@@ -185,8 +185,8 @@ func (rt *Runtime) EventTime() bool { return rt.a.assign.GetEventTime() }
 // Partitions returns the number of partitions of a co-partitioned task's source.
 func (rt *Runtime) Partitions() uint32 { return rt.a.assign.GetMaxParallelism() }
 
-// KeyHashes returns the hashes against which a co-partitioned task checks its records. There are none if the user has accepted the source's
-// partitioning, or if the source names no hash.
+// KeyHashes returns the hash functions against which a co-partitioned task checks its records. There are none if the user has
+// accepted the source's partitioning, or if the source names no hash.
 func (rt *Runtime) KeyHashes() []source.KeyHash {
 	h, ok := rt.a.slot.cfg.Sources[rt.OperatorUID()].(source.KeyHasher)
 	if !ok || !rt.CoPartitioned() || rt.a.assign.GetPartitioningAccepted() {
@@ -255,7 +255,7 @@ func (rt *Runtime) CheckKey(key []byte) error {
 	return nil
 }
 
-// timerRoom is by how many bytes a timer may exceed the longest key.
+// timerRoom is the number of bytes by which a timer may exceed the key size limit.
 const timerRoom = 1024
 
 // CheckTimer returns an error if a timer, including its key and its name, exceeds the size limit.
@@ -289,8 +289,7 @@ func tooLarge(what string, n, limit int) error {
 	return fmt.Errorf("a %s of %d bytes is %w of %d bytes", what, n, ErrTooLarge, limit)
 }
 
-// Notify makes the attempt look at its outputs again. It may be called from any
-// goroutine.
+// Notify makes the attempt check its outputs again. It may be called from any goroutine.
 func (rt *Runtime) Notify() { rt.a.slot.inbox.poke() }
 
 // Err returns an error if state cannot be used any more, because the attempt was taken away while user code ran.

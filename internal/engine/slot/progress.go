@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// progress records how far a slot's attempt has read its source, for heartbeats. Heartbeats continue while user code is stuck, and
-// then show how much input is waiting.
+// `progress` records how far a slot's attempt has read its source, for heartbeats. Heartbeats continue while user code is stuck,
+// and then show how much input is waiting.
 type progress struct {
 	mu        sync.Mutex
 	attempt   uint64 // 0: there is none
@@ -21,13 +21,13 @@ type progress struct {
 	inHand    *holdfastv1.RecordPlace // the current record; nil if there is none, or if the host does not need it
 	times     taskTimes
 	totals    []*holdfastv1.OperatorTotals
-	// failed counts records that failed and did not end the attempt.
+	// `failed` counts records that failed and did not end the attempt.
 	failed atomic.Uint64
-	// late counts records that arrived after all their windows had closed.
+	// `late` counts records that arrived after all their windows had closed.
 	late atomic.Uint64
 }
 
-// begin is called once the positions of an attempt are known.
+// `begin` is called once the positions of an attempt are known.
 func (p *progress) begin(attempt uint64, reader source.Reader, splits []source.Split) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -38,28 +38,28 @@ func (p *progress) begin(attempt uint64, reader source.Reader, splits []source.S
 	p.late.Store(0)
 }
 
-// reached is called after each batch, and now and then within a slow one.
+// `reached` records the current positions. It is called after each batch, and periodically within a slow batch.
 func (p *progress) reached(records uint64, positions []source.Position) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.records, p.positions = records, append(p.positions[:0], positions...)
 }
 
-// counted stores the newest totals.
+// `counted` stores the newest totals.
 func (p *progress) counted(totals []*holdfastv1.OperatorTotals) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.totals = totals
 }
 
-// end is called before the reader is closed.
+// `end` is called before the reader is closed.
 func (p *progress) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.attempt, p.reader, p.inHand = 0, nil, nil
 }
 
-// report returns the progress for a heartbeat, or nil while there is no attempt.
+// `report` returns the progress for a heartbeat, or nil while there is no attempt.
 func (p *progress) report() *holdfastv1.SourceProgress {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// published is an attempt's output for the sinks that the host publishes.
+// `published` holds an attempt's output for the sinks that the host publishes.
 type published struct {
 	limits  *limits
 	outputs []*SinkOutput
-	// The field sent is the output_seq of the newest batch sent, and the field kept is the output_seq of the newest batch that the
-	// host has acknowledged.
+	// `sent` is the output_seq of the newest batch sent, and `kept` is the output_seq of the newest batch that the host has
+	// acknowledged.
 	sent, kept uint64
 	// sentAt is when all output was last sent.
 	sentAt time.Time
 	pace   pace
 }
 
-// send sends the buffered output.
+// `send` sends the buffered output.
 func (p *published) send() {
 	for _, o := range p.outputs {
 		o.send(false)
@@ -33,7 +33,7 @@ func (a *attempt) sendSoon() {
 	}
 }
 
-// acknowledge handles a SinkAck (rule 12.3).
+// `acknowledge` handles a SinkAck (rule 12.3).
 func (p *published) acknowledge(through uint64) error {
 	if through > p.sent {
 		return internalFailure(fmt.Errorf("the host acknowledged output %d, but %d was the last one sent", through, p.sent))
@@ -43,9 +43,9 @@ func (p *published) acknowledge(through uint64) error {
 	return nil
 }
 
-// full reports whether the next record must wait until the host has acknowledged more output (rule 12.3). The window must have room
-// for one more batch of each sink, so that all output can be sent at a barrier. If the window is too small for that, a record begins
-// when all earlier output is acknowledged.
+// `full` reports whether the next record must wait until the host has acknowledged more output (rule 12.3). The window must have
+// room for one more batch of each sink, so that all output can be sent at a barrier. If the window is too small for that, a record
+// begins when all earlier output is acknowledged.
 func (p *published) full() bool {
 	if len(p.outputs) == 0 {
 		return false

@@ -13,21 +13,21 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// reader reads one stream. It answers the messages that need no user code, and passes the others to the inbox.
+// A `reader` reads one stream. It answers the messages that need no user code, and passes the others to the inbox.
 type reader struct {
 	session  *session
 	stream   grpc.BidiStreamingClient[holdfastv1.OperatorMessage, holdfastv1.HostMessage]
 	watchdog *time.Timer
 	address  string
-	// leave ends the stream with a cause.
+	// `leave` ends the stream with a cause.
 	leave context.CancelCauseFunc
 
 	gen            uint64
 	welcomed       bool
 	sessionTimeout time.Duration
-	// assigning is an assignment whose operator state has not fully arrived.
+	// `assigning` holds an assignment whose operator state has not fully arrived.
 	assigning *assigning
-	// inputs is the queue of the newest assignment.
+	// `inputs` is the input queue of the newest assignment.
 	inputs *inputs
 }
 
@@ -50,7 +50,8 @@ func (r *reader) read(ctx context.Context) error {
 	}
 }
 
-// handle handles one message from the host. It returns true after the last message, and an error if a new stream must be opened.
+// `handle` processes one message from the host. It returns true after the last message, and an error if a new stream must be
+// opened.
 func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool, error) {
 	if w, ok := msg.GetMessage().(*holdfastv1.HostMessage_Welcome); ok {
 		if !r.welcomed {
@@ -103,8 +104,8 @@ func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool,
 // moveTimeout limits the time to connect to the node that a slot is asked to move to. The current stream continues meanwhile.
 const moveTimeout = 5 * time.Second
 
-// move switches to another node as soon as it can connect to that node, and otherwise stays. Behind a proxy or NAT, only some nodes
-// may be reachable.
+// `move` switches to the node at the given address as soon as a connection succeeds. Otherwise the slot stays where it is. Behind a
+// proxy or NAT, only some nodes may be reachable.
 func (r *reader) move(ctx context.Context, address string) {
 	conn, err := r.session.cfg.Dial(address)
 	if err != nil {
@@ -171,7 +172,7 @@ func (r *reader) handleAttempt(msg *holdfastv1.HostMessage) error {
 	return nil
 }
 
-// fenced handles a Fenced message (rule 7.3).
+// `fenced` handles a Fenced message (rule 7.3).
 func (r *reader) fenced(msg *holdfastv1.HostMessage, f *holdfastv1.Fenced) error {
 	held := r.session.heldAttempt()
 	switch {
@@ -211,7 +212,7 @@ func (r *reader) welcome(ctx context.Context, w *holdfastv1.Welcome) {
 	}
 }
 
-// heartbeat sends heartbeats from a goroutine that user code cannot block (rule 3.3).
+// `heartbeat` sends heartbeats from a goroutine that user code cannot block (rule 3.3).
 func (s *session) heartbeat(ctx context.Context, gen uint64, every time.Duration) {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
@@ -232,6 +233,6 @@ func millis(ms uint32, otherwise time.Duration) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// fencedAway reports whether a Fenced that names another attempt ends the held one (rule 7.3). Attempts are indexes of the log, so a
-// lower attempt is outdated.
+// fencedAway reports whether a Fenced message that names another attempt ends the attempt that the slot holds (rule 7.3). Attempt
+// numbers are log indexes, so a lower number is outdated.
 func fencedAway(held, attempt uint64) bool { return attempt == 0 || attempt > held }

@@ -27,23 +27,23 @@ type RecordError struct {
 	// Stack is the stack of a panic, or empty.
 	Stack string
 	// Unit is "window", "pair" or "timer" if such a unit has failed instead of a whole record. Where then describes the unit for
-	// messages, and Record is its dead letter.
+	// messages, and Record is the unit's dead letter.
 	Unit, Where string
 	// Origin identifies the source record that the failed record is, or derives from.
 	Origin Origin
-	// The flag moved is set for a record from another subtask, unless Record holds the original source record. If the flag is set,
-	// Decoded is the record's value.
+	// `moved` is set for a record from another subtask, unless Record holds the original source record. If `moved` is set, Decoded
+	// is the record's value.
 	moved               *moved
 	Decoded, decodedKey any
 	// onEdge is set for any record from another subtask.
 	onEdge bool
 }
 
-// moved describes a record from another subtask for error messages.
+// `moved` describes a record from another subtask for error messages.
 type moved struct{ from, key, value string }
 
-// RecordError wraps an error of user code with record i of the run; a negative i means that the record is unknown. A record from another
-// subtask is shown by the function given to ShowRecords.
+// RecordError attaches record i of the run to an error from user code. A negative i means that the record is unknown. A record from
+// another subtask is shown by the function given to ShowRecords.
 func (rt *Runtime) RecordError(i int, operator string, err error, stack string) *RecordError {
 	rt.a.noteCancellation()
 	e := &RecordError{Operator: operator, Err: err, Stack: stack}
@@ -68,8 +68,8 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 	return e
 }
 
-// ShowRecords sets the function that decodes a record from another subtask for error messages. It returns nil for a missing key or value. The
-// record's partition is the number of the operator's input.
+// ShowRecords sets the function that decodes a record from another subtask for error messages. That function returns nil for a
+// missing key or value. The record's partition is the number of the operator's input.
 func (rt *Runtime) ShowRecords(show func(source.Record) (key, value any)) { rt.a.show = show }
 
 // ShowOriginals sets the function that turns a record of this chain into the source's record, for error messages and dead letters.
@@ -116,8 +116,8 @@ func (e *RecordError) Error() string {
 	return fmt.Sprintf("%s: operator %s: %s; value %s", where, e.Operator, e.Why(), value)
 }
 
-// Moved reports whether the record came from another subtask. Record then has the bytes that were sent, and Origin may name the source's
-// record.
+// Moved reports whether the record came from another subtask. Record then holds the bytes that were sent, and Origin may name the
+// source's record.
 func (e *RecordError) Moved() bool { return e.moved != nil && e.Unit == "" }
 
 // Unwrap returns the error of the user code.
@@ -144,8 +144,8 @@ func (e *RecordError) Metadata() map[string]string {
 	return m
 }
 
-// blame adds the record and the operator to a failure of user code. An error that already names them, or that no record has caused,
-// is returned unchanged.
+// `blame` adds the record and the operator to a failure of user code. An error that already names them, or that no record has
+// caused, is returned unchanged.
 func (a *attempt) blame(err error, stack string) error {
 	var f *failure
 	var known *RecordError
@@ -174,7 +174,7 @@ func bounded(text string, limit int) string {
 	return strings.ToValidUTF8(text, "?")
 }
 
-// shown returns the beginning of a value in printable characters.
+// `shown` returns the beginning of a value in printable characters.
 func shown(value []byte) string {
 	if value == nil {
 		return "null"

@@ -16,11 +16,12 @@ type Origin struct {
 	// Split is nil if the value comes from no single known record. The offset inside Split is not used.
 	Split  *holdfastv1.Origin
 	Offset int64
-	// Label is set, without a Split, for a value that follows from a provisional or revised result.
+	// Label is set, without a Split, for a value that derives from a provisional or revised result.
 	Label *Label
 }
 
-// Label says that a value follows from a provisional or revised result of a window or a join. It must not be changed once it is in use.
+// Label says that a value derives from a provisional or revised result of a window or a join. A Label must not be changed once it
+// is in use.
 type Label struct {
 	// Stamp is nil unless the value can be withdrawn.
 	Stamp *stamp.Stamp
@@ -69,7 +70,7 @@ func (o Origin) String() string {
 	return fmt.Sprintf("%s[%d] offset %d", o.Split.GetTopic(), o.Split.GetPartition(), o.Offset)
 }
 
-// place returns the origin as a protocol message, or nil if the origin is unknown.
+// `place` returns the origin as a protocol message, or nil if the origin is unknown.
 func (o Origin) place() *holdfastv1.RecordPlace {
 	if o.Split == nil {
 		return nil
@@ -77,14 +78,15 @@ func (o Origin) place() *holdfastv1.RecordPlace {
 	return &holdfastv1.RecordPlace{OperatorUid: o.Split.GetOperatorUid(), Topic: o.Split.GetTopic(), Partition: o.Split.GetPartition(), Offset: o.Offset}
 }
 
-// origins are the splits that records of a batch come from.
+// `origins` describes the splits that the records of a batch come from.
 type origins struct {
 	splits []*holdfastv1.Origin
-	// The field of holds an index into the splits for each record from another subtask. If it is empty, all records come from the
-	// first split. The flag known is false if the sender gave no origins.
+	// For each record from another subtask, `of` holds an index into the splits. If `of` is empty, all records come from the first
+	// split. `known` is false if the sender gave no origins.
 	of    []uint32
 	known bool
-	// labels has the label of each split, or is nil if none has one. The flag withdrawals is set if any record is a withdrawal.
+	// `labels` holds the label of each split, or is nil if no split has a label. `withdrawals` is set if any record is a
+	// withdrawal.
 	labels      []*Label
 	withdrawals bool
 }
@@ -130,7 +132,7 @@ func takeOrigins(b *holdfastv1.OutputBatch) (origins, error) {
 	return o, nil
 }
 
-// offset returns the offset that record i of a batch from other subtasks had in its source, or 0 if that is unknown.
+// `offset` returns the offset that record i of a batch from other subtasks had in its source, or 0 if that is unknown.
 func (o *origins) offset(b *holdfastv1.OutputBatch, i int) int64 {
 	if !o.known {
 		return 0
@@ -206,7 +208,7 @@ func (o Origin) key() splitKey {
 
 // originColumns builds the columns of a batch that say where its records come from.
 type originColumns struct {
-	// The field newest is the split of the previous record, and the field at is that split's index in the batch.
+	// `newest` is the split of the previous record, and `at` is that split's index in the batch.
 	newest *holdfastv1.Origin
 	at     uint32
 	places map[splitKey]uint32

@@ -12,17 +12,17 @@ import (
 // than that.
 const reportsFor = time.Minute
 
-// recordReports announces each record to the host before it is processed, to find a record that crashes the process.
+// recordReports announces each record to the host before the record is processed, to find a record that crashes the process.
 type recordReports struct {
 	a *attempt
-	// The flag on is set while records are reported. The flag covered is set once a checkpoint of the attempt has completed.
+	// `on` is set while records are reported. `covered` is set once a checkpoint of the attempt has completed.
 	on, covered bool
-	// heard is the newest heartbeat that the host has answered.
+	// `heard` is the newest heartbeat that the host has answered.
 	heard uint64
 	began time.Time
 }
 
-// announce reports the next record, and waits until the host has received the report, because the process may not survive that
+// `announce` reports the next record, and waits until the host has received the report, because the process may not survive that
 // record (rule 8.5). It reports nothing for a record that does not come from a single source record.
 func (r *recordReports) announce(ctx context.Context, b *source.Batch, i int) error {
 	if r.enough() {
@@ -48,7 +48,7 @@ func (r *recordReports) announce(ctx context.Context, b *source.Batch, i int) er
 	}
 }
 
-// The method enough ends the reports once the attempt has completed a checkpoint and has run for reportsFor.
+// `enough` ends the reports once the attempt has completed a checkpoint and has run for reportsFor.
 func (r *recordReports) enough() bool {
 	if r.covered && time.Since(r.began) >= r.a.slot.reportsFor {
 		r.on = false
@@ -58,7 +58,7 @@ func (r *recordReports) enough() bool {
 	return !r.on
 }
 
-// beat sends a heartbeat and returns its sequence number, which increases across all streams of the slot.
+// `beat` sends a heartbeat and returns its sequence number, which increases across all streams of the slot.
 func (s *session) beat(gen uint64) uint64 {
 	s.beatMu.Lock() // so that the last heartbeat sent names the current record
 	defer s.beatMu.Unlock()
@@ -69,7 +69,7 @@ func (s *session) beat(gen uint64) uint64 {
 	return s.beats
 }
 
-// take sets the current record, or clears it if r is nil.
+// `take` sets the current record, or clears it if r is nil.
 func (p *progress) take(r *holdfastv1.RecordPlace) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

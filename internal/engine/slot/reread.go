@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/reading"
 )
 
-// Original reads a record from its source again. The result found is false if the source no longer has it. The record is valid
-// until the next call.
+// Original reads a record from its source again. The result `found` is false if the source no longer holds the record. The record
+// is valid until the next call.
 func (rt *Runtime) Original(o Origin) (r source.Record, found bool, err error) {
 	a := rt.a
 	src := a.slot.cfg.Sources[o.Split.GetOperatorUid()]

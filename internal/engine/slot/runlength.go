@@ -2,8 +2,8 @@ package slot
 
 import "time"
 
-// A run is a group of records that are collected before they are processed. It is short, so that their state stays in the CPU
-// cache. If runs have to wait for missing keys, they grow up to longRun, so that one Get fetches more keys.
+// A run is a group of records that are collected before they are processed. A run is short, so that the records' state stays in the
+// CPU cache. If runs have to wait for missing keys, they grow up to longRun, so that one Get fetches more keys.
 const (
 	shortRun = 512
 	longRun  = 4096
@@ -12,15 +12,16 @@ const (
 // runTime is the target duration of a run that a function processes in one call, because that call delays checkpoints.
 const runTime = 100 * time.Millisecond
 
-// If runs cost round trips, a run may take tripsShare times as long as a run of a single record, up to longestRun. Otherwise a
-// distant program would get its records one by one.
+// If runs cost round trips, a run may take tripsShare times as long as a single-record run, up to longestRun. Otherwise a distant
+// program would get its records one by one.
 const tripsShare, longestRun = 10, time.Second
 
 // TakesRuns declares that a function of the task takes all records of a run at once. Runs then start short, and grow once they prove to be
 // quick.
 func (rt *Runtime) TakesRuns() { rt.a.runs.most = 1 }
 
-// TakesLongRuns is like TakesRuns for a task in which each run costs round trips. Runs then grow as long as their pace allows.
+// TakesLongRuns is like TakesRuns for a task in which each run costs round trips. Runs then keep growing while they stay quick
+// enough.
 func (rt *Runtime) TakesLongRuns() { rt.a.runs.most, rt.a.runs.costsTrips = 1, true }
 
 // PrefersLongRuns declares that the task has less to do for each record if runs are long.
@@ -33,15 +34,15 @@ func (rt *Runtime) OverlapsRecords(n int) { rt.a.runs.overlap = max(rt.a.runs.ov
 // runLength chooses how many records the next run has.
 type runLength struct {
 	memory *memoryShare
-	// The field records is the run length that the misses of the working copy suggest. The field most is an upper limit for a task
-	// that processes a whole run at once, and is 0 for other tasks.
+	// `records` is the run length that the working copy's cache misses suggest. `most` is an upper limit for a task that processes
+	// a whole run at once, and is 0 for other tasks.
 	records, most int
 	// costsTrips is set if each run costs round trips, and tripsTime is how long a run may take for that reason.
 	costsTrips bool
 	tripsTime  time.Duration
-	// long is set by PrefersLongRuns.
+	// `long` is set by PrefersLongRuns.
 	long bool
-	// overlap is set by OverlapsRecords. Runs are shorter than this number only if memory is short.
+	// `overlap` is set by OverlapsRecords. Runs are shorter than this number only if memory is short.
 	overlap int
 }
 
@@ -56,7 +57,7 @@ func (r *runLength) next() int {
 	return size
 }
 
-// fetched notes whether the last run had to ask the host for keys.
+// `fetched` records whether the last run had to ask the host for keys.
 func (r *runLength) fetched(asked bool) {
 	r.records = min(2*r.records, longRun)
 	if !asked {
@@ -64,7 +65,7 @@ func (r *runLength) fetched(asked bool) {
 	}
 }
 
-// adapt adjusts the length of the next run, given the length and the duration of the last run.
+// `adapt` adjusts the length of the next run, given the length and the duration of the last run.
 func (r *runLength) adapt(records int, took time.Duration) {
 	if r.costsTrips && records == 1 {
 		r.tripsTime = min(tripsShare*took, longestRun)

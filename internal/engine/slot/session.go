@@ -30,7 +30,7 @@ const (
 // errAgain ends a stream that should be reopened immediately.
 var errAgain = errors.New("the stream must be opened again")
 
-// session opens streams one after another, and reads them. The processing goroutine sends through the session, and says which
+// A `session` opens streams one after another, and reads them. The processing goroutine sends through the session, and says which
 // stream each message is for.
 type session struct {
 	cfg        Config
@@ -39,7 +39,7 @@ type session struct {
 	log        *slog.Logger
 	finders    finders
 	progress   progress
-	// The samples, and the probe of the current attempt, go into heartbeats if the host takes reports.
+	// The samples, and the probe of the current attempt, go into heartbeats if the host accepts reports.
 	samples      *probe.Samples
 	probe        atomic.Pointer[probe.Attempt]
 	takesReports atomic.Bool
@@ -54,15 +54,15 @@ type session struct {
 	gen     uint64
 	closing bool
 
-	// mu guards the facts about the attempt that both goroutines use. The reading goroutine needs them to send Hello.resume while user
-	// code runs.
+	// mu guards the information about the attempt that both goroutines use. The reading goroutine needs this information to send
+	// Hello.resume while user code runs.
 	mu      sync.Mutex
 	attempt uint64
 	token   uint64
-	// bound is set if the attempt ends with its stream (rule 12.4).
+	// `bound` is set if the attempt ends with its stream (rule 12.4).
 	bound bool
 
-	// The following fields belong to the goroutine that calls run.
+	// The following fields belong to the goroutine that calls `run`.
 	next     int // of the address list
 	step     int // to the one after it
 	failures int // streams in a row that ended before an echo or a FlushAck
@@ -73,7 +73,7 @@ func newSession(cfg Config, instanceID string, in *inbox, log *slog.Logger) *ses
 	return &session{cfg: cfg, instanceID: instanceID, inbox: in, log: log, samples: probe.NewSamples()}
 }
 
-// run opens streams until the job ends, the slot is told to stop, or a fatal error occurs. It puts that error into the inbox.
+// `run` opens streams until the job ends, the slot is told to stop, or a fatal error occurs. It puts that error into the inbox.
 func (s *session) run(ctx context.Context) {
 	s.next, s.step = s.cfg.Addresses.Turn(s.cfg.ProcessID)
 	for ctx.Err() == nil && !s.isClosing() {
@@ -134,7 +134,7 @@ func pauseAfterRound(ctx context.Context, earlierRounds int) {
 	_ = backoff.Sleep(ctx, delay) // callers check ctx before they connect
 }
 
-// connect opens one stream and runs it until it ends. It returns nil if no further stream is needed.
+// `connect` opens one stream and serves it until the stream ends. It returns nil if no further stream is needed.
 func (s *session) connect(ctx context.Context, address string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -186,7 +186,7 @@ func (s *session) hello() *holdfastv1.OperatorMessage {
 	return &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Hello{Hello: h}}
 }
 
-// attach makes a welcomed stream the current one for sending.
+// `attach` makes a stream the current one for sending, once the stream has received its Welcome.
 func (s *session) attach(stream grpc.BidiStreamingClient[holdfastv1.OperatorMessage, holdfastv1.HostMessage]) uint64 {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
@@ -198,7 +198,7 @@ func (s *session) attach(stream grpc.BidiStreamingClient[holdfastv1.OperatorMess
 	return s.gen
 }
 
-// detach stops all sending on the current stream.
+// `detach` stops all sending on the current stream.
 func (s *session) detach() {
 	s.finders.stop()
 	defer s.giveUp()
@@ -210,8 +210,8 @@ func (s *session) detach() {
 	s.stream = nil
 }
 
-// send sends a message on stream gen, and returns false if that stream has ended. True does not mean that the message has arrived, so
-// callers keep important messages until they are acknowledged.
+// `send` sends a message on stream gen, and returns false if that stream has ended. A true result does not mean that the message
+// has arrived, so callers keep important messages until they are acknowledged.
 func (s *session) send(gen uint64, m *holdfastv1.OperatorMessage) bool {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
@@ -269,7 +269,7 @@ func (s *session) holdsToken(token uint64) bool {
 	return s.attempt != 0 && s.token == token
 }
 
-// release forgets the attempt, unless another attempt has replaced it.
+// `release` forgets the attempt, unless another attempt has replaced it.
 func (s *session) release(attempt uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,31 +12,30 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A batch of output goes to the host as soon as it has outputBytes. A batch for other subtasks may have edgeBytes, because the node divides
-// it, and each part can cost its target a round trip for state.
+// A batch of output is sent to the host as soon as it reaches outputBytes. A batch for other subtasks may grow to edgeBytes,
+// because the node splits it, and each part can cost the receiving subtask a round trip for state.
 const outputBytes, edgeBytes = 256 << 10, 512 << 10
 
-// SinkOutput sends the records of a sink whose output the host publishes (section 12 of
-// the protocol), or those for other subtasks (section 14). It belongs to an attempt, and to the
-// goroutine of its user code.
+// SinkOutput sends the records of a sink whose output the host publishes (section 12 of the protocol), or the records for other
+// subtasks (section 14). It belongs to an attempt, and to the goroutine of its user code.
 type SinkOutput struct {
 	a *attempt
-	// name describes the output in error messages.
+	// `name` describes the output in error messages.
 	name   string
 	topics []string
 	batch  outputBatch
-	// room is the size in bytes at which the batch is sent.
+	// `room` is the size in bytes at which the batch is sent.
 	room int
-	// message is reused, because gRPC has serialized it when Send returns.
+	// `message` can be reused, because gRPC has already serialized it by the time Send returns.
 	message *holdfastv1.OperatorMessage
 	output  *holdfastv1.SinkOutput
-	// While the flag holds is set, the field held collects the output of a record that may still be undone; see Runtime.Begin.
+	// While `holds` is set, the field `held` collects the output of a record that may still be undone; see Runtime.Begin.
 	holds  bool
 	held   sink.Batch
 	record sink.Record
-	// heldOrigins are the origins of the records in the field held.
+	// heldOrigins are the origins of the records in the field `held`.
 	heldOrigins []Origin
-	// origin is the origin of the last record that was emitted for other subtasks.
+	// `origin` is the origin of the last record that was emitted for other subtasks.
 	origin Origin
 }
 
@@ -109,7 +108,7 @@ func (o *SinkOutput) makeRoom(size int) {
 	}
 }
 
-// added sends the batch if it is full.
+// `added` is called after a record was added. It sends the batch if the batch is full.
 func (o *SinkOutput) added() error {
 	if o.output.GetEdgeId() != 0 {
 		o.batch.addOrigin(o.origin)
@@ -128,7 +127,7 @@ func (o *SinkOutput) added() error {
 	return nil
 }
 
-// check refuses a record that could never be published, and otherwise returns the index of its topic.
+// `check` rejects a record that could never be published. Otherwise it returns the index of the record's topic.
 func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 	if r.Partition != nil && *r.Partition < byKey {
 		return 0, fmt.Errorf("a record names the partition %d; expected a partition number, or nil to partition by key", *r.Partition)
@@ -163,8 +162,8 @@ func (o *SinkOutput) nextRoom() int {
 	return min(o.a.published.pace.room, o.mostRoom())
 }
 
-// isFull reports whether a batch of this size is to be sent. If one record's output exceeds the window, it is sent in a few large
-// batches.
+// isFull reports whether a batch of the given size should be sent. If one record's output exceeds the window, that output is sent
+// in a few large batches.
 func (o *SinkOutput) isFull(bytes int) bool {
 	if bytes < o.room {
 		return false
@@ -175,8 +174,8 @@ func (o *SinkOutput) isFull(bytes int) bool {
 	return bytes >= o.room
 }
 
-// send sends the output since the last call. The flag full says that the batch has no more room. An ended stream is no error here,
-// because the attempt ends with it.
+// `send` sends the output since the last call. `full` says that the batch has no more room. An ended stream is not an error here,
+// because the attempt ends with the stream.
 func (o *SinkOutput) send(full bool) {
 	if o.batch.records() == 0 {
 		return

@@ -98,7 +98,7 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// ErrStuck means that user code has not returned although its attempt has ended. Its goroutine keeps running until that code
+// ErrStuck means that user code has not returned although its attempt has ended. The slot's goroutine keeps running until that code
 // returns.
 var ErrStuck = errors.New("user code has not returned although its attempt has ended")
 
@@ -118,17 +118,17 @@ type Slot struct {
 
 	// The following fields belong to the goroutine of Run.
 	limits limits
-	// queue has the events that were taken from the inbox, but are not handled yet.
+	// `queue` holds the events that were taken from the inbox, but are not handled yet.
 	queue []event
-	// next is an assignment that waits until the previous attempt has ended.
+	// `next` is an assignment that waits until the previous attempt has ended.
 	next *assignment
-	// lastFailed and lastFinished are the last attempts that failed and finished. They answer a resume that arrives after the end of
-	// its attempt.
+	// lastFailed and lastFinished are the last attempts that failed and finished. They are used to answer a resume that arrives
+	// after the end of its attempt.
 	lastFailed   *failedAttempt
 	lastFinished uint64
 	ended        *holdfastv1.JobEnded
 	fatal        error
-	// readers counts pollers that are still closing their readers.
+	// `readers` counts pollers that are still closing their readers.
 	readers sync.WaitGroup
 }
 
@@ -227,7 +227,7 @@ func (s *Slot) waitForReaders() {
 	}
 }
 
-// process is the goroutine of user code. It stands by, and runs each attempt that it is assigned.
+// `process` runs the goroutine that executes user code. It stands by, and runs each attempt that is assigned to the slot.
 func (s *Slot) process(ctx context.Context) {
 	for ctx.Err() == nil && s.ended == nil && s.fatal == nil && !s.inbox.isStuck() {
 		if s.next != nil {

@@ -15,21 +15,21 @@ const SourceStateName = "source-state"
 
 // sourceState is the state of a stateful source after its last processed batch.
 type sourceState struct {
-	// kept is set if the attempt has such a source.
+	// `kept` is set if the attempt has a stateful source.
 	kept     bool
 	elements [][]byte
 	// inBatch is set while a batch is being processed. The source's state is valid only between batches, so a cut has to wait.
 	inBatch bool
 }
 
-// restoreSource prepares the attempt for a stateful source, if it has one.
+// restoreSource prepares the attempt's stateful source, if there is one.
 func (a *attempt) restoreSource() error {
 	uid := a.assign.GetOperatorUid()
 	src, stateful := a.slot.cfg.Sources[uid].(source.Stateful)
 	if !stateful {
 		return nil
 	}
-	// Until the reader is open, the state also has the elements of other subtasks.
+	// Until the reader is open, the state also contains the elements of other subtasks.
 	a.source.kept, a.read.unresolved, a.time.source.holds = true, true, src.HoldsTime()
 	rt := &Runtime{a}
 	for list := rt.OperatorState(uid, SourceStateName); len(list) > 0; {
@@ -63,7 +63,8 @@ func (a *attempt) beginSourceBatch(b *source.Batch) {
 	}
 }
 
-// endSourceBatch takes the state after a batch, and makes the cut that has waited for it. After an error the state is unknown.
+// endSourceBatch captures the source's state after a batch, and makes any cut that was waiting for that state. After an error, the
+// state is unknown.
 func (a *attempt) endSourceBatch(p *polled) error {
 	for _, n := range p.Notices {
 		a.totals.note(a.assign.GetOperatorUid(), n.GetKind(), n.GetText())
@@ -79,7 +80,7 @@ func (a *attempt) endSourceBatch(p *polled) error {
 	return a.cutAwaited()
 }
 
-// snapshot returns the operator state of the source with the given uid.
+// `snapshot` returns the operator state of the source with the given uid.
 func (s *sourceState) snapshot(uid string) *holdfastv1.OperatorState {
 	out := &holdfastv1.OperatorState{OperatorUid: uid, StateName: SourceStateName}
 	for _, e := range s.elements {

@@ -17,31 +17,31 @@ type sourceTimes struct {
 	a      *attempt
 	splits []splitTime
 	toldAt time.Time
-	// The flag last is set once every record is processed. The flag starved is set while the source has no record ready.
+	// `last` is set once every record is processed. `starved` is set while the source has no record ready.
 	last, starved bool
-	// watched is set if a split's end may move although no record is read from it.
+	// `watched` is set if a split's end may move although no record is read from it.
 	watched bool
-	// The flag own is set if the program assigns the timestamps.
+	// `own` is set if the program assigns the timestamps.
 	own bool
 	// starvedAt is when the source last ran out of records. It is used for a table that does not know where it ends.
 	starvedAt time.Time
-	// The flag loads is set for the source of a table. It reports no timestamps until each split has been read to its end, so that
-	// the join waits.
+	// `loads` is set for the source of a table. Such a source reports no timestamps until each split has been read to its end, so
+	// that the join waits.
 	loads bool
-	// The flag holds is set if the records are not ordered by time. They then advance the watermark only at the end of the source
-	// or of a listing.
+	// `holds` is set if the records are not ordered by time. They then advance the watermark only at the end of the source or of a
+	// listing.
 	holds   bool
 	listing source.Listing
-	// paused is set while the source is too far ahead of its alignment group (rule 15.7).
+	// `paused` is set while the source is too far ahead of its alignment group (rule 15.7).
 	paused bool
-	// ahead is used by a source that reads the output of a sink of the same job.
+	// `ahead` is used by a source that reads the output of a sink of the same job.
 	ahead timesAhead
 }
 
 // tableSilence is how long a table that does not know its end must deliver no records before it counts as fully read.
 const tableSilence = time.Second
 
-// LoadsTable declares that the source is a table. Call it while the task is being made.
+// LoadsTable declares that the source is a table. Call it while the task is being created.
 func (rt *Runtime) LoadsTable() { rt.a.time.source.loads = true }
 
 // splitTime holds the event-time progress of a split, and the values last sent to the host.
@@ -51,16 +51,16 @@ type splitTime struct {
 	told bool
 	// maxOrigin is the record with the highest timestamp.
 	maxOrigin Origin
-	// These fields apply to a table. loadUntil is the split's end offset when that first became known, and -1 until then. wasAtEnd
-	// is set once the split has been read that far.
+	// These fields apply to a table. loadUntil is the split's end offset when that offset first became known, and -1 until then.
+	// wasAtEnd is set once the split has been read that far.
 	loadUntil int64
 	wasAtEnd  bool
 }
 
 // splitProgress is a split's part of SourceTimes.
 type splitProgress struct {
-	// max is the highest timestamp processed, or noTime if there was none. The field shown is the same, except that a timestamp
-	// ahead of the clock counts as the time at which it was read.
+	// `max` is the highest timestamp processed, or noTime if there was none. `shown` is the same, except that a timestamp ahead of
+	// the clock counts as the time at which it was read.
 	max, shown               int64
 	atEnd, unordered, vacant bool
 }
@@ -74,8 +74,8 @@ func (s *sourceTimes) grow(n int) {
 	}
 }
 
-// follow copies the time of one split to all splits. A subtask reads the files of all its splits as one sequence, and a split that
-// happens to get no file must not hold back the watermark.
+// `follow` copies the time of one split to all splits. A subtask reads the files of all its splits as one sequence, and a split
+// that happens to get no file must not hold back the watermark.
 func (s *sourceTimes) follow(split int) {
 	for i := range s.splits {
 		to, from := &s.splits[i], &s.splits[split]
@@ -83,7 +83,7 @@ func (s *sourceTimes) follow(split int) {
 	}
 }
 
-// listed records the state of the source's listing after a batch. The end of a listing is reported immediately, because the next
+// `listed` records the state of the source's listing after a batch. The end of a listing is reported immediately, because the next
 // listing may begin right away.
 func (s *sourceTimes) listed(l source.Listing) {
 	ended := l.Read && !s.listing.Read
@@ -119,8 +119,8 @@ func (s *sourceTimes) lookAtEnds() (knows bool) {
 	return ends != nil
 }
 
-// tell reports the source's event-time progress to the host if it has changed. Unless atOnce is set, it reports at most once per
-// timesEvery.
+// `tell` reports the source's event-time progress to the host if the progress has changed. Unless atOnce is set, `tell` reports at
+// most once per timesEvery.
 func (s *sourceTimes) tell(atOnce bool) {
 	if !s.a.tellsTime() || s.a.read.unresolved || !atOnce && time.Since(s.toldAt) < timesEvery {
 		return
@@ -153,7 +153,7 @@ func (s *sourceTimes) tell(atOnce bool) {
 	}
 }
 
-// loading reports whether the source is a table that has not been fully read yet.
+// `loading` reports whether the source is a table that has not been fully read yet.
 func (s *sourceTimes) loading(knowsEnds bool) bool {
 	if !s.loads || s.last {
 		return false
@@ -172,7 +172,7 @@ func (s *sourceTimes) loading(knowsEnds bool) bool {
 	return s.loads
 }
 
-// due returns when the source has to be checked again even if no record arrives.
+// `due` returns when the source has to be checked again even if no record arrives.
 func (s *sourceTimes) due() (time.Time, bool) {
 	if !s.a.tellsTime() || s.a.read.unresolved {
 		return time.Time{}, false
@@ -188,7 +188,7 @@ func (s *sourceTimes) due() (time.Time, bool) {
 	return time.Time{}, len(s.splits) < len(s.a.read.splits)
 }
 
-// resume repeats to a new host everything about time that the previous host knew.
+// `resume` sends a new host all the time information that the previous host had.
 func (t *timing) resume() {
 	for i := range t.source.splits {
 		t.source.splits[i].told = false
@@ -198,7 +198,7 @@ func (t *timing) resume() {
 	t.source.tell(true)
 }
 
-// OwnTimestamps declares that the program assigns the timestamps. Call it while the task is being made.
+// OwnTimestamps declares that the program assigns the timestamps. Call it while the task is being created.
 func (rt *Runtime) OwnTimestamps() { rt.a.time.source.own = true }
 
 // forgetTimes clears the timestamps that the program has assigned, at the start of a run.
@@ -213,8 +213,8 @@ func (r *Run) forgetTimes() {
 // SetTimestamp sets the timestamp of record i, in ms since 1970.
 func (r *Run) SetTimestamp(i int, ms int64) { r.times[i] = ms }
 
-// time is like TimestampMillis, but returns noTime for a record without a timestamp. If the program assigns the timestamps, a
-// record that failed or was filtered out before the assigner has none.
+// `time` is like TimestampMillis, but returns noTime for a record without a timestamp. If the program assigns the timestamps, a
+// record that failed or was filtered out before the assigner has no timestamp.
 func (r *Run) time(i int) int64 {
 	if r.times != nil {
 		return r.times[i]

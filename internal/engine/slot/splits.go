@@ -40,7 +40,7 @@ func splitsProto(splits []source.Split) (out []*holdfastv1.Split) {
 	return out
 }
 
-// namer puts the ids of a topic only into the first of its splits (rule 4.8), because a host of an older release would store every
+// A `namer` includes a topic's ids only in the topic's first split (rule 4.8), because a host of an older release would store every
 // copy in its log.
 type namer struct {
 	topic string
@@ -61,9 +61,9 @@ func (n *namer) name(topic string, of source.Origin) (topicID []byte, cluster st
 // readPositions is how far an attempt has processed the splits of its source.
 type readPositions struct {
 	splits []source.Split
-	// positions has the next offset of each split, after the current record.
+	// `positions` holds the next offset of each split, after the current record.
 	positions []source.Position
-	// unresolved is set while the start of a split is not known.
+	// `unresolved` is set while the start of a split is not known.
 	unresolved bool
 }
 
@@ -71,8 +71,8 @@ func (r *readPositions) add(sp source.Split) {
 	r.splits, r.positions = append(r.splits, sp), append(r.positions, sp.Start())
 }
 
-// advance sets the positions after a whole batch. If offsets have gaps, the positions may lie beyond the batch's last records, and
-// may have a later leader epoch.
+// `advance` sets the positions after a whole batch. If offsets have gaps, the positions may lie beyond the batch's last records,
+// and may have a later leader epoch.
 func (r *readPositions) advance(ends []source.Position) {
 	for i, end := range ends {
 		if i < len(r.positions) && end.NextOffset > r.positions[i].NextOffset {

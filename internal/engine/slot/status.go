@@ -56,7 +56,8 @@ func NewFatal(err error) *FatalError {
 	return &FatalError{Reason: reason, Message: status.Convert(err).Message(), Metadata: metadata}
 }
 
-// streamError classifies the end of a stream (rule 3.2). Some reasons are fatal, because every other stream would end for them too.
+// streamError classifies the end of a stream (rule 3.2). Some reasons are fatal, because every other stream would end for the same
+// reason.
 func streamError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
 		return cause

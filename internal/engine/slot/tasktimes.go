@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// activity is a way in which the processing goroutine spends its time.
+// An `activity` is a way in which the processing goroutine spends its time.
 type activity uint8
 
 const (
@@ -24,7 +24,7 @@ type taskTimes struct {
 	since time.Time
 }
 
-// turn ends one activity and begins another.
+// `turn` ends the current activity and begins the given one.
 func (t *taskTimes) turn(to activity) {
 	at := time.Now()
 	t.spent[t.now] += at.Sub(t.since)
@@ -37,7 +37,8 @@ func (t *taskTimes) report() *holdfastv1.TaskTimes {
 	return &holdfastv1.TaskTimes{BusyMs: ms(busy), IdleMs: ms(idle), BackpressuredMs: ms(backpressured)}
 }
 
-// turn is called when the processing goroutine begins to wait, and when it continues.
+// `turn` switches to the given activity. It is called when the processing goroutine begins to wait, and when that goroutine
+// continues.
 func (p *progress) turn(to activity) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

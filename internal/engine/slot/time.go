@@ -12,36 +12,34 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// timing tracks the time of an attempt (section 15 of the protocol).
+// `timing` tracks the time of an attempt (section 15 of the protocol).
 type timing struct {
 	a         *attempt
 	operators []*Timed
-	// The field next is a watermark that has arrived but is not passed on yet. The field passed is the newest one that was passed
-	// on.
+	// `next` is a watermark that has arrived but has not been passed on yet. `passed` is the newest watermark that was passed on.
 	next, passed *holdfastv1.Watermark
-	// The flag came is set once the host has sent the attempt's first watermark.
+	// `came` is set once the host has sent the attempt's first watermark.
 	came bool
-	// The flag firing is set while timers fire. The flag overdue is set if a timer was set for a past time.
+	// `firing` is set while timers fire. `overdue` is set if a timer was set for a past time.
 	firing, overdue bool
-	// revisionsPending is set if windows are to be revised at the end of the batch, and the flag revising is set once that end has
-	// come.
+	// revisionsPending is set if windows are to be revised at the end of the batch, and `revising` is set once that end has come.
 	revisionsPending, revising bool
 	// nearLimit is reported in the next WatermarkPassed.
 	nearLimit bool
-	// alarm rings at alarmAt for timers of processing time.
+	// `alarm` fires at alarmAt, for processing-time timers.
 	alarm   *time.Timer
 	alarmAt int64
 	rang    atomic.Bool
 	source  sourceTimes
-	// upcoming is a buffer for the timers that fire next.
+	// `upcoming` is a buffer for the timers that fire next.
 	upcoming []workingcopy.Timer
-	// fired counts the timers that were fired in groups since the last call of makeRoom.
+	// `fired` counts the timers that were fired in groups since the last call of makeRoom.
 	fired int
-	// number is the last one that NextNumber has returned.
+	// `number` is the last value that NextNumber returned.
 	number uint64
 }
 
-// start is called once the task has been created.
+// `start` is called once the task has been created.
 func (t *timing) start() {
 	slices.SortStableFunc(t.operators, func(x, y *Timed) int { return cmp.Compare(x.Order, y.Order) })
 	t.alarmAt = math.MaxInt64
@@ -54,13 +52,13 @@ func (t *timing) start() {
 // tellsTime reports whether the attempt has a source in a job with event time.
 func (a *attempt) tellsTime() bool { return a.assign.GetEventTime() && len(a.edges) == 0 }
 
-// holdsRecords reports whether no record may be processed. That is so while a restored attempt does not know its watermark yet
-// (rule 15.5), and while the watermark advances to the end of time before a cut.
+// holdsRecords reports whether no record may be processed. That is the case while a restored attempt does not know its watermark
+// yet (rule 15.5), and while the watermark advances to the end of time before a cut.
 func (t *timing) holdsRecords() bool {
 	return t.a.barriers.at(awaitsEndOfTime) != nil || !t.came && t.a.tellsTime() && t.a.assign.GetRestoredCheckpointId() != 0
 }
 
-// drains takes over a barrier that drains the job, if the final watermark has not been passed on yet. The cut must wait for that
+// `drains` takes over a barrier that drains the job, if the final watermark has not been passed on yet. The cut must wait for that
 // watermark (rule 15.4).
 func (t *timing) drains(b *barrier) bool {
 	if b.GetThen() != holdfastv1.BarrierThen_BARRIER_THEN_DRAIN || !t.a.tellsTime() || t.ended() {
@@ -73,13 +71,13 @@ func (t *timing) drains(b *barrier) bool {
 	return true
 }
 
-// ended reports whether the final watermark has been passed on.
+// `ended` reports whether the final watermark has been passed on.
 func (t *timing) ended() bool { return t.passed.GetTimeMs() == math.MaxInt64 }
 
-// due reports whether the method pass has something to do.
+// `due` reports whether the method `pass` has something to do.
 func (t *timing) due() bool { return t.next != nil || t.overdue || t.revising || t.rang.Load() }
 
-// pass fires the timers that are due, and passes the newest watermark on. It is called between two batches.
+// `pass` fires the timers that are due, and passes the newest watermark on. It is called between two batches.
 func (t *timing) pass(ctx context.Context) error {
 	if t.alarmAt < math.MaxInt64 && t.alarmAt <= t.a.store.Now() {
 		t.rang.Store(true)
@@ -100,7 +98,7 @@ func (t *timing) pass(ctx context.Context) error {
 	return err
 }
 
-// passInBatch is like pass, but is called between two runs. If inRun is set, it is called between two records, while the state of
+// passInBatch is like `pass`, but is called between two runs. If inRun is set, it is called between two records, while the state of
 // later records is already looked up.
 func (t *timing) passInBatch(ctx context.Context, inRun bool) error {
 	if t.firing || !t.due() {
@@ -128,7 +126,8 @@ func (t *timing) passInBatch(ctx context.Context, inRun bool) error {
 	return nil
 }
 
-// passEventTime fires the timers that a watermark makes due. Without a watermark, it fires those that were set for a past time.
+// passEventTime fires the timers that a watermark makes due. Without a watermark, it fires the timers that were set for a past
+// time.
 func (t *timing) passEventTime(ctx context.Context, next *holdfastv1.Watermark, inRun bool) error {
 	revise := t.revising || next != nil
 	t.overdue, t.revising, t.revisionsPending = false, false, t.revisionsPending && !revise
@@ -189,7 +188,7 @@ func (t *timing) fireOverdue(ctx context.Context) error {
 	return t.passEventTime(ctx, nil, true)
 }
 
-// passWatermark tells the host that all due timers have fired. It sends their output first.
+// passWatermark tells the host that all due timers have fired. It sends the timers' output first.
 func (t *timing) passWatermark() {
 	if t.passed == nil {
 		return
@@ -201,7 +200,7 @@ func (t *timing) passWatermark() {
 	t.nearLimit = false
 }
 
-// end advances the watermark to the end of time, after the last record of a source (rule 15.4).
+// `end` advances the watermark to the end of time, after the last record of a source (rule 15.4).
 func (t *timing) end(ctx context.Context) error {
 	if !t.a.tellsTime() {
 		return nil

@@ -10,17 +10,17 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Domain is the time that a timer follows.
+// Domain is the kind of time that a timer follows.
 type Domain uint8
 
-// The time domains. Only windows and joins have timers of DataTime.
+// The time domains. Only windows and joins have DataTime timers.
 const (
 	EventTime Domain = iota
 	ProcessingTime
 	DataTime
 )
 
-// TimerStates are the names of the states that have the timers of each domain.
+// TimerStates lists the names of the states that hold each domain's timers.
 var TimerStates = [...]string{EventTime: "$event-time", ProcessingTime: "$processing-time", DataTime: "$data-time"}
 
 // Earliest is the time of timers that fire as soon as possible. Pending revisions use it to fire at the end of the batch, and
@@ -42,7 +42,8 @@ type Timed struct {
 	Independent bool
 	// firedThrough is the time of the latest event timer that the final watermark has fired.
 	firedThrough int64
-	// Watermark and DataTime are the newest values that have reached the operator. They are updated before its timers fire.
+	// Watermark and DataTime are the newest values that have reached the operator. They are updated before the operator's timers
+	// fire.
 	Watermark, DataTime int64
 	// Lag is how far the operator's data time trails the subtask's data time, because results upstream may still change (rule U1).
 	Lag int64
@@ -53,9 +54,9 @@ type Timed struct {
 	FinalThrough int64
 	// EndsWithWatermark is set if data time always ends when the watermark does.
 	EndsWithWatermark bool
-	// WaitsForTable is set by a table join, and cleared when the table is read. Until then none of its timers fires.
+	// WaitsForTable is set by a table join, and cleared when the table is read. Until then none of the join's timers fires.
 	WaitsForTable bool
-	// timers holds the timers of each domain. An element is nil if the operator has no timers in that domain.
+	// `timers` holds the timers of each domain. An element is nil if the operator has no timers in that domain.
 	timers [len(TimerStates)]*workingcopy.Timers
 }
 
@@ -67,7 +68,7 @@ func (rt *Runtime) AddTimed(o *Timed) {
 	rt.a.time.operators = append(rt.a.time.operators, o)
 }
 
-// UseTimers gives the operator the timers that are stored under its uid. Clusters before version 8 have no timers of data time.
+// UseTimers gives the operator the timers that are stored under its uid. Clusters before version 8 have no data-time timers.
 func (o *Timed) UseTimers(operatorUID string) error {
 	a := o.rt.a
 	for _, id := range a.assign.GetStateIds() {
@@ -82,7 +83,7 @@ func (o *Timed) UseTimers(operatorUID string) error {
 	return nil
 }
 
-// SetTimer sets or deletes a timer, within a call of user code. Timers of data time may be set only while data time is behind the
+// SetTimer sets or deletes a timer. It is called from user code. Data-time timers may be set only while data time is behind the
 // watermark.
 func (o *Timed) SetTimer(domain Domain, timer workingcopy.Timer, set bool) {
 	a, timers := o.rt.a, o.timers[domain]
@@ -110,7 +111,7 @@ func (o *Timed) SetDueTimer(timer workingcopy.Timer) {
 	o.SetTimer(EventTime, timer, true)
 }
 
-// reach advances the operator's times to a watermark, and reports whether its event timers may fire.
+// `reach` advances the operator's times to the watermark w, and reports whether the operator's event timers may fire.
 func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 	assign, rises := o.rt.a.assign, w.GetTimeMs() > o.Watermark
 	lagged := o.DataTime < o.Watermark || o.Watermark == math.MinInt64 && assign.GetRestoredCheckpointId() != 0
@@ -121,7 +122,8 @@ func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 	}
 	until := o.Watermark
 	if o.WaitsForTable {
-		// Older nodes do not report when a table has been read. On the job's first start, the first watermark implies it.
+		// Older nodes do not report when a table has been read. On the job's first start, the first watermark implies that the
+		// table has been read.
 		if w.GetTablesLoading() || !assign.GetDataTime() && !rises {
 			return false
 		}
@@ -148,8 +150,7 @@ func (o *Timed) dataTimeOf(w *holdfastv1.Watermark) int64 {
 	return max(data, math.MinInt64+o.Lag) - o.Lag
 }
 
-// EachDataTimer calls the function visit with each timer of data time that the host has. It is called within user code, and waits
-// for the host.
+// EachDataTimer calls `visit` for each data-time timer on the host. EachDataTimer runs inside user code, and waits for the host.
 func (o *Timed) EachDataTimer(visit func(workingcopy.Timer)) error {
 	a := o.rt.a
 	if o.timers[DataTime] == nil {
@@ -178,22 +179,22 @@ func (rt *Runtime) UnstampedThrough(operatorUID string) int64 {
 	return math.MinInt64
 }
 
-// HasRoom reports whether an operator may store more provisional values, given the bytes that it already uses for them. The host's
-// warning may come too late for a burst of results, so the operator stops at half of the state's limit.
+// HasRoom reports whether an operator may store more provisional values, given the number of bytes that such values already occupy.
+// The host's warning may come too late for a burst of results, so the operator stops at half of the state's limit.
 func (rt *Runtime) HasRoom(used int) bool {
 	most := rt.a.assign.GetMaxStateBytes()
 	return !rt.a.time.passed.GetStateNearLimit() && (most == 0 || uint64(used) < most/2)
 }
 
-// NextNumber returns a number that is higher than all before it. It starts from the clock and the attempt, so that it also rises
-// across restarts.
+// NextNumber returns a number that is higher than all earlier results. The sequence is seeded from the clock and the attempt
+// number, so that it also increases across restarts.
 func (rt *Runtime) NextNumber() uint64 {
 	t := &rt.a.time
 	t.number = max(t.number+1, (uint64(rt.ProcessingTime())+rt.Attempt())<<20)
 	return t.number
 }
 
-// StrictTime reports whether only records move the time of the job.
+// StrictTime reports whether the job's time is advanced only by records.
 func (rt *Runtime) StrictTime() bool { return rt.a.assign.GetStrictTime() }
 
 // ClosedThrough returns the last millisecond of the newest window that earlier versions of an operator have discarded.
@@ -209,10 +210,10 @@ func (rt *Runtime) ClosedThrough(operatorUID string) int64 {
 // StateNearLimit asks the host to move data time up to the watermark, so that closed windows can be discarded.
 func (rt *Runtime) StateNearLimit() { rt.a.time.nearLimit = true }
 
-// ProcessingTime returns the clock of the host.
+// ProcessingTime returns the current time on the host's clock.
 func (rt *Runtime) ProcessingTime() int64 { return rt.a.store.Now() }
 
-// NewTimer returns a timer for a time in ms since 1970 and an encoded key.
+// NewTimer returns a timer for the given encoded key. `time` is in ms since 1970.
 func (rt *Runtime) NewTimer(group uint32, time int64, key []byte, name string) workingcopy.Timer {
 	return rt.a.store.NewTimer(group, time, key, name)
 }

@@ -30,7 +30,7 @@ func (t *timing) setAlarm(at int64) {
 	}
 }
 
-// ring makes the attempt check its processing-time timers immediately.
+// `ring` makes the attempt check its processing-time timers immediately.
 func (t *timing) ring() {
 	t.rang.Store(true)
 	t.a.slot.inbox.poke()
@@ -64,7 +64,7 @@ func (t *timing) passProcessingTime(ctx context.Context, inRun bool) error {
 	return nil
 }
 
-// fire runs the timers that are due, between two records. A cut may come between two of them.
+// `fire` runs the timers that are due. It is called between two records. A cut may fall between two timers.
 func (t *timing) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
 	timers := o.timers[domain]
 	for timers != nil && timers.Firing() {
@@ -160,7 +160,7 @@ func (t *timing) lookUpTimers(ctx context.Context, o *Timed, inRun bool) error {
 	return t.a.fetch(ctx, t.a.wait)
 }
 
-// makeRoom does the housekeeping of a batch's end in the middle of many timers.
+// makeRoom does the housekeeping that normally ends a batch. It is called during a long series of timers.
 func (a *attempt) makeRoom(ctx context.Context) error {
 	if err := a.endBatch(ctx); err != nil {
 		return err
@@ -181,7 +181,7 @@ func (t *timing) askDue(ctx context.Context, timers *workingcopy.Timers, byHostC
 	return t.a.await(ctx, &openGet{timers: timers, byHostClock: byHostClock}, t.a.wait)
 }
 
-// await sends a question about timers, and waits for the answer.
+// `await` sends a question about timers, and waits for the answer.
 func (a *attempt) await(ctx context.Context, g *openGet, wait func(context.Context) error) error {
 	a.gets.open = g
 	a.gets.ask()
@@ -194,7 +194,7 @@ func (a *attempt) await(ctx context.Context, g *openGet, wait func(context.Conte
 	return nil
 }
 
-// timerQuestion asks the host for its timers up to a time.
+// timerQuestion asks the host for its timers up to a given time.
 type timerQuestion interface {
 	Question() *holdfastv1.KeySection
 	Reached() int64

@@ -7,14 +7,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// timesAhead lists the times that a source which reads a sink's output has not reached yet, earliest first (rule 15.8).
+// timesAhead is used by a source that reads a sink's output. It lists the announced times that the source has not reached yet,
+// earliest first (rule 15.8).
 type timesAhead []timeAhead
 
-// timeAhead is a time that the source reaches once it has processed all records that its splits had when the host announced that time.
+// timeAhead is a time announced by the host. The source reaches that time once it has processed all records that its splits held at
+// the moment of the announcement.
 type timeAhead struct {
 	ms   int64
 	said time.Time
-	// ends are nil until they are known.
+	// `ends` is nil until the ends of the splits are known.
 	ends []int64
 }
 

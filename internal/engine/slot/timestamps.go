@@ -9,7 +9,7 @@ import (
 // mostAheadMs is how far a timestamp may be ahead of the clock and still advance the watermark, unless time is strict.
 const mostAheadMs = 24 * 3600 * 1000
 
-// note tracks the timestamps of the current run's records in the index range [i, to). It reports timestamps that look wrong.
+// `note` tracks the timestamps of the current run's records with indexes in [i, to). It reports timestamps that look wrong.
 func (s *sourceTimes) note(i, to int) {
 	r := &s.a.records
 	s.grow(len(r.splits))

@@ -10,17 +10,18 @@ import (
 // totalsEvery is how often the totals that heartbeats carry are brought up to date.
 const totalsEvery = 500 * time.Millisecond
 
-// totals are the counts and notices of an attempt's operators (section 17 of the protocol).
+// `totals` holds the counts and notices of an attempt's operators (section 17 of the protocol).
 type totals struct {
-	// count is nil for a task that counts nothing.
+	// `count` is nil for a task that counts nothing.
 	count   func() []*holdfastv1.OperatorTotals
 	notices map[string][]*holdfastv1.Notice
-	// stale is set if the totals may have changed since sharedAt, when they were last copied for the heartbeats.
+	// `stale` is set if the totals may have changed since sharedAt, when they were last copied for the heartbeats.
 	stale    bool
 	sharedAt time.Time
 }
 
-// CountWith sets the function that returns the chain's totals between two records. Call it while the task is being made.
+// CountWith sets the function that returns the chain's totals. That function is called between two records. Call CountWith while
+// the task is being created.
 func (rt *Runtime) CountWith(count func() []*holdfastv1.OperatorTotals) { rt.a.totals.count = count }
 
 // Noticed reports whether an operator has already issued a notice of this kind in this attempt.
@@ -55,7 +56,7 @@ func (t *totals) noticed(operatorUID, kind string) bool {
 	return slices.ContainsFunc(t.notices[operatorUID], func(n *holdfastv1.Notice) bool { return n.GetKind() == kind })
 }
 
-// The method now returns a snapshot of the current totals.
+// `now` returns a snapshot of the current totals.
 func (t *totals) now() []*holdfastv1.OperatorTotals {
 	if t.count == nil {
 		return nil
@@ -67,8 +68,8 @@ func (t *totals) now() []*holdfastv1.OperatorTotals {
 	return all
 }
 
-// shareTotals copies the totals and the gauges for the heartbeats, if an update is due. It is called between two records. Gauges
-// may change at any time.
+// shareTotals copies the totals and the gauges for the heartbeats, if an update is due. shareTotals is called between two records.
+// Gauges may change at any time.
 func (a *attempt) shareTotals() {
 	if at, due := a.totalsDue(); due && !time.Now().Before(at) {
 		a.totals.stale, a.totals.sharedAt = a.probe.Metrics.ReadGauges(), time.Now()

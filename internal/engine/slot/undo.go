@@ -20,14 +20,14 @@ func (rt *Runtime) Begin() {
 	}
 }
 
-// Mark is a point after Begin to which UndoTo can return. It may be used again for a later point.
+// Mark is a point after Begin to which UndoTo can return. A Mark may be reused for a later point.
 type Mark struct {
 	state workingcopy.Mark
-	// held has the bytes and the number of records that each output held back.
+	// `held` stores the number of bytes and the number of records that each output was holding back.
 	held [][2]int
 }
 
-// Mark notes the present point in m.
+// Mark records the current point in m.
 func (rt *Runtime) Mark(m *Mark) {
 	m.state, m.held = rt.a.store.Mark(), m.held[:0]
 	for _, o := range rt.a.published.outputs {
@@ -35,7 +35,7 @@ func (rt *Runtime) Mark(m *Mark) {
 	}
 }
 
-// UndoTo reverts all changes since a mark.
+// UndoTo reverts all changes since m was recorded.
 func (rt *Runtime) UndoTo(m *Mark) {
 	rt.a.store.UndoTo(m.state)
 	for i, o := range rt.a.published.outputs {
@@ -54,7 +54,7 @@ func (rt *Runtime) Commit() error {
 	return nil
 }
 
-// release emits the records that were held back.
+// `release` emits the records that were held back.
 func (o *SinkOutput) release() error {
 	for i, rest := 0, o.held; len(rest) > 0; i++ {
 		var err error
@@ -70,7 +70,7 @@ func (o *SinkOutput) release() error {
 	return nil
 }
 
-// hold buffers a record, which release emits later.
+// `hold` buffers a record, which `release` emits later.
 func (o *SinkOutput) hold(r *sink.Record, topic uint32) error {
 	if size := sizeOfRecord(r); size+batchOverhead > o.a.slot.limits.message {
 		var alone outputBatch

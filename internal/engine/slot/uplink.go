@@ -6,29 +6,29 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// frame is an unacknowledged Flush, CheckpointReady or Finished message. It is kept so that it can be sent again under a new token
-// (rule 7.2).
+// A `frame` is an unacknowledged Flush, CheckpointReady or Finished message. It is kept so that it can be sent again under a new
+// token (rule 7.2).
 type frame struct {
 	seq     uint64
 	message *holdfastv1.OperatorMessage
-	// bytes is the frame's size in the window.
+	// `bytes` is the frame's size in the window.
 	bytes int
 }
 
-// uplink sends the messages of an attempt to its host, and keeps each frame until the host has acknowledged it.
+// uplink sends the messages of an attempt to its host, and keeps each frame until the host has acknowledged that frame.
 type uplink struct {
 	slot *Slot
-	// token and gen come from Assign or the newest Resume. Frames carry the token, and go out on that stream only.
+	// `token` and `gen` come from Assign or the newest Resume. Frames carry the token, and are sent only on stream `gen`.
 	token, gen uint64
 	lastSeq    uint64
-	// The field frames holds the frames in flight, in the order of seq, and the field bytes is their total size.
+	// `frames` holds the frames in flight, in the order of seq, and `bytes` is their total size.
 	frames []frame
 	bytes  int
 }
 
 func (l *uplink) send(m *holdfastv1.OperatorMessage) bool { return l.slot.session.send(l.gen, m) }
 
-// push sends the frame with the next seq. A broken stream is no error: a resume sends the frames in flight again.
+// `push` sends f with the next seq. A broken stream is not an error, because a resume resends the frames in flight.
 func (l *uplink) push(f frame) {
 	l.lastSeq = f.seq
 	l.frames = append(l.frames, f)
@@ -54,7 +54,7 @@ func (l *uplink) hasRoom(size int) bool {
 	return len(l.frames) == 0 || len(l.frames) < limits.inFlight && l.bytes+size <= limits.inFlightBytes
 }
 
-// acknowledge forgets the frames up to and including a seq.
+// `acknowledge` discards the frames up to and including seq `through`.
 func (l *uplink) acknowledge(through uint64) error {
 	if through > l.lastSeq {
 		return internalFailure(fmt.Errorf("the host acknowledged seq %d, but the last one sent was %d", through, l.lastSeq))
@@ -66,7 +66,7 @@ func (l *uplink) acknowledge(through uint64) error {
 	return nil
 }
 
-// acked returns the highest seq that is acknowledged.
+// `acked` returns the highest seq that is acknowledged.
 func (l *uplink) acked() uint64 {
 	if len(l.frames) > 0 {
 		return l.frames[0].seq - 1

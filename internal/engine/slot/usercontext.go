@@ -7,9 +7,9 @@ import (
 
 // userContext is the context that user code passes to its own calls.
 type userContext struct {
-	// assigned is done when the host has taken the attempt away.
+	// `assigned` is done when the host has taken the attempt away.
 	assigned context.Context
-	// ctx and cancel are nil until user code asks for the context.
+	// ctx and `cancel` are nil until user code asks for the context.
 	ctx    context.Context
 	cancel context.CancelFunc
 }

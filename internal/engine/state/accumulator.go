@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Accumulator holds one value for each key. If OnNode reports true, values can be added without fetching it.
+// Accumulator holds one value for each key. If OnNode reports true, values can be added without fetching the stored value.
 type Accumulator[T any] struct {
 	op      *chain.Operator
 	index   int
@@ -108,7 +108,7 @@ func (a *Accumulator[T]) Clear() error {
 	return a.op.StateError(a.index, "clear", e.Apply(statevalue.OpDelete, nil))
 }
 
-// NewAccumulator declares a reducing or aggregating state. nodeOp is the operation with which a node can add to it, or 0.
+// NewAccumulator declares a reducing or aggregating state. nodeOp is the operation with which a node can add to the state, or 0.
 func NewAccumulator[T any](op *chain.Operator, s Spec[T], kind holdfastv1.StateKind, nodeOp statevalue.Op) (*Accumulator[T], error) {
 	a := new(Accumulator[T])
 	return a, a.declare(op, declaration{name: s.Name, kind: kind, version: s.Version, ttl: s.TTL, op: nodeOp}, s.Migrations)

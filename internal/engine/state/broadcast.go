@@ -23,7 +23,7 @@ type Broadcast[K, V any] struct {
 	scratch   []byte
 }
 
-// NewBroadcast declares a map that every subtask has a copy of.
+// NewBroadcast declares a map of which every subtask holds a copy.
 func NewBroadcast[K, V any](op *chain.Operator, d Spec[V]) (*Broadcast[K, V], error) {
 	keys, err := statecodec.New[K]()
 	if err != nil {
@@ -60,7 +60,7 @@ func (s *Broadcast[K, V]) Get(key K) (value V, found bool, err error) {
 	return value, true, s.wrap("get", err)
 }
 
-// Contains reports whether the map has a key.
+// Contains reports whether the map contains the given key.
 func (s *Broadcast[K, V]) Contains(key K) (bool, error) {
 	_, found, err := s.look(key)
 	return found, err
@@ -112,7 +112,7 @@ func (s *Broadcast[K, V]) Clear() error {
 	return nil
 }
 
-// keep saves the current value of a key, so that a change can be undone.
+// `keep` saves the current value of a key, so that a change can be undone.
 func (s *Broadcast[K, V]) keep(key string) {
 	old, had := s.entries[key]
 	s.op.Undo(func() {
@@ -150,7 +150,7 @@ func (s *Broadcast[K, V]) Entries() (iter.Seq2[K, V], error) {
 	}, nil
 }
 
-// content encodes the current content of the map.
+// `content` returns the encoded content of the map.
 func (s *Broadcast[K, V]) content() (out []byte) {
 	for _, k := range slices.Sorted(maps.Keys(s.entries)) {
 		out = statevalue.AppendEntry(out, []byte(k), s.entries[k])

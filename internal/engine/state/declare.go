@@ -20,7 +20,7 @@ type Spec[T any] struct {
 	TTL TTL
 }
 
-// declaration holds the settings that are common to all kinds of state.
+// `declaration` holds the settings that are common to all kinds of state.
 type declaration struct {
 	name         string
 	kind         holdfastv1.StateKind
@@ -38,7 +38,7 @@ func (d *declaration) descriptor() *holdfastv1.StateDescriptor {
 	}
 }
 
-// rules returns the state's rules for the working copy, or nil for plain values.
+// `rules` returns the state's rules for the working copy, or nil for plain values.
 func (d *declaration) rules() *workingcopy.Rules {
 	r := &workingcopy.Rules{
 		State:         statevalue.State{Kind: valueKind(d.kind), Type: d.valueType(), TTLMs: d.ttl.Duration.Milliseconds()},
@@ -63,7 +63,7 @@ func valueKind(k holdfastv1.StateKind) statevalue.Kind {
 	return statevalue.Value
 }
 
-// valueType returns the value type that nodes see. The type is opaque to them if each value is prefixed with a version.
+// valueType returns the value type that nodes see. The type is opaque to the nodes if each value is prefixed with a version.
 func (d *declaration) valueType() statevalue.Type {
 	switch {
 	case len(d.migrates) > 0:
@@ -97,7 +97,7 @@ func codecOf[T any](op *chain.Operator, d Spec[T], rereads bool) (statecodec.Cod
 	}), err
 }
 
-// declare adds a keyed state to an operator, and returns its index there.
+// `declare` adds a keyed state to an operator, and returns the state's index within the operator.
 func declare(op *chain.Operator, d declaration) (int, error) {
 	if err := d.ttl.check(); err != nil {
 		return 0, err

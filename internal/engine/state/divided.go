@@ -14,7 +14,7 @@ import (
 
 // A list or map that has outgrown one value is called divided. It is read in parts: one map entry at a time, or in pages.
 
-// cell makes sure that the entry e has loaded one key of its map, which may be divided.
+// `cell` ensures that the entry e has loaded the given key of its map. The map may be divided.
 func cell(op *chain.Operator, e workingcopy.Entry, key string) error {
 	if !e.Divided() || e.MapKnows(key) {
 		return nil
@@ -26,7 +26,7 @@ func cell(op *chain.Operator, e workingcopy.Entry, key string) error {
 	return p.Learn()
 }
 
-// pages iterates over the pages of a divided list or map that the host stores.
+// `pages` iterates over the pages of a divided list or map that the host stores.
 func pages(op *chain.Operator, e workingcopy.Entry) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var next []byte
@@ -52,7 +52,7 @@ func dividedEntries(op *chain.Operator, e workingcopy.Entry, ttl bool) iter.Seq2
 	keys := slices.Sorted(maps.Keys(known))
 	return func(yield func(statevalue.Entry, error) bool) {
 		keys := keys
-		// The function here yields the locally known entries whose keys sort before the given key.
+		// `here` yields the locally known entries whose keys sort before the given key.
 		here := func(before []byte) bool {
 			for len(keys) > 0 && (before == nil || keys[0] < string(before)) {
 				key := keys[0]
@@ -85,7 +85,7 @@ func dividedEntries(op *chain.Operator, e workingcopy.Entry, ttl bool) iter.Seq2
 	}
 }
 
-// readWhole brings all of a divided map without a TTL into the working copy.
+// readWhole loads an entire divided map into the working copy. The map must have no TTL.
 func readWhole(op *chain.Operator, e workingcopy.Entry) error {
 	var all []statevalue.Entry
 	for en, err := range dividedEntries(op, e, false) {

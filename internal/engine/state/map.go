@@ -54,13 +54,13 @@ func (s *Map[K, V]) Get(key K) (value V, found bool, err error) {
 	return value, true, s.Wrap("get", err)
 }
 
-// Contains reports whether the map has a key.
+// Contains reports whether the map contains the given key.
 func (s *Map[K, V]) Contains(key K) (bool, error) {
 	_, found, err := s.look(key)
 	return found, err
 }
 
-// look finds a value, and fetches the map only if necessary.
+// `look` finds a value, and fetches the map only if necessary.
 func (s *Map[K, V]) look(key K) (value []byte, found bool, err error) {
 	e, err := s.op.Entry(s.index)
 	if err != nil {
@@ -186,12 +186,13 @@ func (s *Map[K, V]) decodeAll(e workingcopy.Entry) ([]mapEntry[K, V], error) {
 	return all, nil
 }
 
-// Wrap adds the name of the state and the failed action to an error. It returns nil for nil.
+// Wrap adds the name of the state and the failed action to an error. It returns nil if err is nil.
 func (s *Map[K, V]) Wrap(what string, err error) error {
 	return s.op.StateError(s.index, what, err)
 }
 
-// Whole brings the map of the current key into the working copy, and returns its entry there. The state must have no TTL.
+// Whole brings the map of the current key into the working copy, and returns the map's working-copy entry. The state must have no
+// TTL.
 func (s *Map[K, V]) Whole() (workingcopy.Entry, error) {
 	e, err := s.op.Known(s.index)
 	if err == nil && e.Divided() {
@@ -212,7 +213,7 @@ func (s *Map[K, V]) Decode(b []byte) (V, error) {
 	return v, s.Wrap("read", err)
 }
 
-// Prefetch registers a function that names the map key which a value of the stream is going to need.
+// Prefetch registers `needs`, a function that returns the map key that a stream value will need.
 func (s *Map[K, V]) Prefetch(needs func(v any) (K, bool)) {
 	s.op.Ahead = append(s.op.Ahead, chain.Ahead{State: s.index, Entry: func(v any) (string, bool) {
 		key, ok := needs(v)

@@ -14,7 +14,7 @@ type OperatorList[T any] struct {
 	op    *chain.Operator
 	name  string
 	codec statecodec.Codec[T]
-	// list is the encoded list. Its bytes are never changed in place, because a snapshot shares them.
+	// `list` is the encoded list. Its bytes are never changed in place, because a snapshot shares them.
 	list []byte
 	item []byte
 }
@@ -99,7 +99,7 @@ func (s *OperatorList[T]) wrap(what string, err error) error {
 	return WrapOperatorState(s.name, what, err)
 }
 
-// WrapOperatorState adds the name of an operator state and the failed action to an error. It returns nil for nil.
+// WrapOperatorState adds the name of an operator state and the failed action to an error. It returns nil if err is nil.
 func WrapOperatorState(name, what string, err error) error {
 	if err == nil {
 		return nil

@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Raw is a keyed state of a program in the simple mode. Its values are bytes, whatever type it declares. Exactly one of Value,
-// List and Map is set.
+// Raw is a keyed state of a program in the simple mode. Its values are bytes, whatever type the program declares. Exactly one of
+// Value, List and Map is set.
 type Raw struct {
 	op    *chain.Operator
 	index int
@@ -55,7 +55,7 @@ func NewRaw(op *chain.Operator, d *holdfastv1.StateDescriptor) (s Raw, err error
 	return s, nil
 }
 
-// readMap calls the function add with each key and value.
+// readMap calls the function `add` with each key and value.
 func (s *Raw) readMap(add func([]byte) error) error {
 	if e := s.op.Current[s.index]; e.Divided() && !s.ttl { // otherwise each call would fetch all pages from the host
 		if err := readWhole(s.op, e); err != nil {
@@ -111,7 +111,7 @@ func (s *Raw) Read() (value []byte, found bool, err error) {
 	return value, found, nil
 }
 
-// Each calls the function add with each element of the current key's list, or with each key and value of its map.
+// Each calls the function `add` with each element of the current key's list, or with each key and value of its map.
 func (s *Raw) Each(add func([]byte) error) (err error) {
 	switch e := s.op.Current[s.index]; {
 	case s.List == nil:

@@ -15,7 +15,7 @@ type Value[T any] struct {
 	op    *chain.Operator
 	index int
 	codec statecodec.Codec[T]
-	// zero is the default value. If callers could change that value, each of them gets a copy that is decoded from zeroBytes.
+	// `zero` is the default value. If callers could modify that value, each caller gets a copy that is decoded from zeroBytes.
 	zero      T
 	zeroBytes []byte
 	scratch   []byte

@@ -12,14 +12,13 @@ const (
 	cacheBytes = 1 << 20
 )
 
-// cache holds decoded values under their encodings. Since it is looked up by content, nothing in it ever becomes stale: undo, expiry and
-// eviction need not know of it.
+// A `cache` holds decoded values, keyed by their encodings. Because lookups are by content, entries never become stale, so undo,
+// expiry and eviction can ignore the cache.
 type cache[T any] struct {
 	seed  maphash.Seed
 	slots []cached[T]
 	bytes int
-	// room is the variable into which values are copied. The field shared lists the parts of that variable that refer to other
-	// memory.
+	// `room` is the variable into which values are copied. `shared` lists the parts of that variable that refer to other memory.
 	room   *T
 	shared []sharedPart
 }
@@ -27,14 +26,14 @@ type cache[T any] struct {
 type cached[T any] struct {
 	encoded []byte
 	value   T
-	// shares is set if a shallow copy of the value would share mutable memory with the original.
+	// `shares` is set if a shallow copy of the value would share mutable memory with the original.
 	shares bool
-	// missed is the hash of the last value that was looked for here and not found.
+	// `missed` is the hash of the last value that was looked for here and not found.
 	missed uint64
 }
 
-// Cached returns a codec that caches frequently decoded JSON values. Each caller still gets its own copy of a value. Set the flag
-// rereads if a written value is usually read next, as in a value state. The codec is not safe for concurrent use.
+// Cached returns a codec that caches frequently decoded JSON values. Each caller still gets its own copy of a value. Set `rereads`
+// if a written value is usually read next, as in a value state. The codec is not safe for concurrent use.
 func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	t := reflect.TypeFor[T]()
 	if c.Name != "json" || len(c.Migrates) > 0 || !copyable(t, nil) {
@@ -72,7 +71,7 @@ func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	return c
 }
 
-// mayHaveReplacements reports whether JSON may have U+FFFD, escaped or not, in the place of bytes that were not UTF-8.
+// mayHaveReplacements reports whether the JSON in b may contain U+FFFD, escaped or not, in place of bytes that were not UTF-8.
 func mayHaveReplacements(b []byte) bool {
 	return bytes.IndexByte(b, '\\') >= 0 || bytes.IndexByte(b, "\uFFFD"[0]) >= 0
 }
@@ -99,7 +98,7 @@ func (c *cache[T]) put(slot *cached[T], encoded []byte, v *T) {
 	c.bytes += cap(slot.encoded)
 }
 
-// copy puts a deep copy of v into c.room, and reports whether that took more than an assignment.
+// `copy` puts a deep copy of v into c.room, and reports whether that took more than an assignment.
 func (c *cache[T]) copy(v *T) (shares bool) {
 	*c.room = *v
 	for _, p := range c.shared {

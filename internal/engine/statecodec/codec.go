@@ -1,4 +1,4 @@
-// Package statecodec turns the values of state, and the keys of streams, into the bytes of docs/protocol.md, 5.9, and back.
+// Package statecodec converts state values and stream keys to and from the encoding specified in docs/protocol.md, 5.9.
 package statecodec
 
 import (
@@ -21,7 +21,7 @@ import (
 type Codec[T any] struct {
 	// Name is the type in the state's descriptor.
 	Name string
-	// Migrates are the older versions of the type that Decode converts.
+	// Migrates lists the older versions of the type that Decode can convert.
 	Migrates []*holdfastv1.MigratedType
 	// Mutable is set if values of T can share memory.
 	Mutable bool
@@ -72,7 +72,7 @@ func New[T any]() (Codec[T], error) {
 	return jsonCodec[T](), nil
 }
 
-// unsupported returns an error if encoding/json cannot encode any value of a type.
+// `unsupported` returns an error if encoding/json cannot encode values of type t at all.
 func unsupported(t reflect.Type) (err error) {
 	defer func() { _ = recover() }() // a type may panic when its zero value is encoded
 	for range 10 {
@@ -92,7 +92,7 @@ func unsupported(t reflect.Type) (err error) {
 	return nil
 }
 
-// hidden finds a type within t for which encoding/json writes no data.
+// `hidden` finds a type within t for which encoding/json writes no data.
 func hidden(t reflect.Type) reflect.Type {
 	marshaler, text := reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()
 	for range 10 { // a type may be recursive
@@ -210,7 +210,7 @@ func reflectedInt[T any]() Codec[T] {
 	}
 }
 
-// reflected returns a codec for a named type, based on the codec of its underlying type.
+// `reflected` returns a codec for a named type, based on the codec of its underlying type.
 func reflected[T, B any](base Codec[B], as reflect.Type) Codec[T] {
 	to := reflect.TypeFor[T]()
 	return Codec[T]{

@@ -7,11 +7,11 @@ import (
 	"reflect"
 )
 
-// watched is how many values of a state are decoded right after encoding, to detect lost data.
+// `watched` is the number of a state's values that are decoded right after encoding, to detect lost data.
 const watched = 100
 
-// Watch returns a codec that calls the function tell once if encoding/json loses a part of a value, such as an unexported field. It
-// checks only the first values.
+// Watch returns a codec that calls the function `tell` once if encoding/json loses a part of a value, such as an unexported field.
+// The codec checks only the first values that it encodes.
 func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 	if c.Name != "json" || len(c.Migrates) > 0 {
 		return c
@@ -54,7 +54,7 @@ func EncodeIntact[T any](c Codec[T], v T) ([]byte, error) {
 	return out, nil
 }
 
-// comparison compares a value with the result of encoding and decoding it. If the flag exact is set, it also compares strings, and
+// A `comparison` compares a value with the result of encoding and decoding it. If `exact` is set, it also compares strings, and
 // fields that are not meant to be stored.
 type comparison struct{ exact bool }
 
@@ -66,7 +66,7 @@ func readAgain[T any](b []byte) (back T, err error) {
 	return back, err
 }
 
-// lost returns a description of a part of v that is empty or has another type in the decoded value. It returns "" if nothing is
+// `lost` returns a description of a part of v that is empty or has another type in the decoded value. It returns "" if nothing is
 // lost.
 func (c comparison) lost(v, back reflect.Value) string {
 	switch v.Kind() {
@@ -127,12 +127,12 @@ func (c comparison) lostField(v, back reflect.Value) string {
 	return ""
 }
 
-// hollow reports whether v is an empty but non-nil slice or map, which omitempty turns into nil.
+// `hollow` reports whether v is an empty but non-nil slice or map, which omitempty turns into nil.
 func hollow(v reflect.Value) bool {
 	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
 }
 
-// marshals reports whether a type has its own marshaling method.
+// `marshals` reports whether a type has its own marshaling method.
 func marshals(t reflect.Type) bool {
 	for _, m := range []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()} {
 		if t.Implements(m) || reflect.PointerTo(t).Implements(m) {
@@ -153,8 +153,8 @@ func embedsMarshaler(t reflect.Type) bool {
 	return false
 }
 
-// unreadable reports whether a type may have values that encoding/json can encode but not decode. It cannot decode into an
-// interface with methods.
+// `unreadable` reports whether type t may have values that encoding/json can encode but not decode. encoding/json cannot decode
+// into an interface that has methods.
 func unreadable(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || marshals(t) {
 		return false

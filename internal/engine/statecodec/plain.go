@@ -13,7 +13,7 @@ import (
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// copyable reports whether unsharer can copy everything that decoding stores in a value of t. The parameter within lists the types
+// `copyable` reports whether `unsharer` can copy everything that decoding stores in a value of type t. `within` lists the types
 // that contain t.
 func copyable(t reflect.Type, within []reflect.Type) bool {
 	if t == timeType {
@@ -40,7 +40,7 @@ func copyable(t reflect.Type, within []reflect.Type) bool {
 	return true
 }
 
-// decoded reports whether decoding may set a field, or one of its nested fields.
+// `decoded` reports whether decoding may set a field, or one of its nested fields.
 func decoded(f reflect.StructField) bool {
 	return f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct
 }
@@ -139,8 +139,8 @@ func fieldsUnsharer(t reflect.Type) func(reflect.Value) {
 	}
 }
 
-// roundTrips reports whether each value of a copyable type is decoded exactly as it was encoded, provided that its strings are UTF-8.
-// In doubt it returns false.
+// roundTrips reports whether each value of a copyable type is decoded exactly as it was encoded, provided that its strings are
+// UTF-8. When in doubt, it returns false.
 func roundTrips(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Pointer: // a pointer to nil comes back as nil

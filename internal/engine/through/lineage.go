@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// The value of each record in a topic between two parts of a job begins with its origin: the job that emitted it, and the newest
-// checkpoint whose cut came before it. DESIGN.md, "Through a topic", says why.
+// The value of each record in a topic between two parts of a job begins with its origin: the job that emitted the record, and the
+// newest checkpoint whose cut preceded the record. DESIGN.md, "Through a topic", says why.
 
 const (
 	nullValue, someValue = 1, 2 // the first byte
@@ -23,7 +23,7 @@ const (
 // originJob returns a prefix of a job's id that is long enough to identify the job.
 func originJob(id string) string { return fmt.Sprintf("%-*.*s", jobSize, jobSize, id) }
 
-// originKey returns a job's key in the state: a number that orders the jobs, and the job.
+// originKey returns a job's key in the state. The key consists of a number that orders the jobs, followed by the job's id.
 func originKey(number int, job string) string {
 	return fmt.Sprintf("%0*d%s", originDigits, number, job)
 }
@@ -40,13 +40,13 @@ func setAfter(b []byte, checkpoint uint64) { binary.BigEndian.PutUint64(b[1+jobS
 
 var errForeign = errors.New("another producer has written this record to the topic: give Through a topic of its own")
 
-// lineage knows the jobs whose records belong to this job. A job that starts from another job's snapshot reads that job's records up
-// to the snapshot's cut, and emits the later ones itself.
+// `lineage` tracks the jobs whose records belong to this job. A job that starts from another job's snapshot reads that job's
+// records up to the snapshot's cut, and emits the later records itself.
 type lineage struct {
 	job string
-	// The field before maps each earlier job to the cut up to which its records are read.
+	// `before` maps each earlier job to the cut up to which its records are read.
 	before map[string]uint64
-	// state stores those cuts and this job's newest cut, under keys made by originKey.
+	// `state` stores those cuts and this job's newest cut, under keys made by originKey.
 	state *state.Broadcast[string, int64]
 	own   string
 }
@@ -92,7 +92,7 @@ func (l *lineage) SnapshotState(checkpoint uint64) error {
 	return l.state.Put(l.own, int64(checkpoint))
 }
 
-// take strips the origin from a record and returns its value, or nil for null. ok is false for a record of another job.
+// `take` strips the origin from a record and returns the record's value, or nil for null. ok is false for a record of another job.
 func (l *lineage) take(b []byte) (value []byte, ok bool, err error) {
 	if len(b) < originSize || b[0] != nullValue && b[0] != someValue {
 		return nil, false, errForeign

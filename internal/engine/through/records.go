@@ -42,8 +42,8 @@ func passTo[K, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
 	}
 }
 
-// revisionHeader marks a record that follows from a revised result of a window. timestampHeader has the time of a value, in decimal
-// milliseconds, if Kafka would reject that time as the timestamp of the record.
+// revisionHeader marks a record that derives from a revised window result. timestampHeader holds a value's timestamp, in decimal
+// milliseconds, if Kafka would reject it as the record's timestamp.
 const revisionHeader, timestampHeader = "__holdfast.revision", "__holdfast.timestamp"
 
 // recordWriter converts each value into a Kafka record.
@@ -56,7 +56,7 @@ type recordWriter[T any] struct {
 	times  chain.KafkaTimes
 	record sink.Record
 	keys   []byte
-	// room is the buffer for a record's value. It starts with the encoded origin.
+	// `room` is the buffer for a record's value. It starts with the encoded origin.
 	room []byte
 }
 
@@ -96,7 +96,7 @@ func (p *recordWriter[T]) add(v T) error {
 	return p.out.Put(r)
 }
 
-// cut notes the checkpoint whose barrier the following records come after.
+// `cut` records that the following records come after the given checkpoint's barrier.
 func (p *recordWriter[T]) cut(checkpoint uint64) ([]*holdfastv1.OperatorState, error) {
 	if checkpoint > 0 { // 0 is the end of the source
 		setAfter(p.room, checkpoint)
@@ -147,7 +147,8 @@ func readThrough[T any](b *chain.Builder, o *chain.Output[T]) (func(*slot.Run) (
 	}, err
 }
 
-// readHeaders gives the i-th record of a run the time that its value had before the topic, and marks it if it is a revision.
+// readHeaders restores the timestamp that the i-th record of a run had before it passed through the topic. If the record is a
+// revision, readHeaders marks it as such.
 func readHeaders(r source.Record, run *slot.Run, i int) {
 	at := r.TimestampMillis
 	for _, h := range r.Headers() {

@@ -17,7 +17,7 @@ import (
 // Topic is a topic between two parts of a job. It has the methods of holdfast.ThroughTopic.
 type Topic interface {
 	Name() string
-	// Source reads the topic from its first record. Once the function ended returns true, the source stops at the end of the topic.
+	// Source reads the topic from its first record. Once the function `ended` returns true, the source stops at the end of the topic.
 	Source(parallelism func() int, ended func() bool) source.Source
 	// Sink writes all records of a key to one partition.
 	Sink(sink.DeliveryGuarantee) sink.Sink
@@ -45,15 +45,15 @@ func Add[K, T any](s *chain.KeyedStream[K, T], topic Topic) *chain.KeyedStream[K
 	return &chain.KeyedStream[K, T]{Base: out, Selector: s.Selector, By: &by}
 }
 
-// topicSink is the sink that writes the topic. Its guarantee is known only once the job is complete.
+// topicSink is the sink that writes the topic. Its guarantee is known only once the job's graph is complete.
 type topicSink struct {
 	env   *chain.Graph
 	topic Topic
-	// source is the uid of the source that reads the topic.
+	// `source` is the uid of the source that reads the topic.
 	source string
-	// check returns an error if the values cannot be encoded.
+	// `check` returns an error if the values cannot be encoded.
 	check func() error
-	// ended is set once all records that the topic will ever get are published.
+	// `ended` is set once all records that the topic will ever get are published.
 	ended atomic.Bool
 }
 
@@ -81,7 +81,7 @@ func (t *topicSink) Open(ctx context.Context, options sink.OpenOptions) (sink.Wr
 	return t.sink().Open(ctx, options)
 }
 
-// NoteEnds finds the parts of the job that have ended, so that the sources which read their topics can end too. The result soon
+// NoteEnds finds the parts of the job that have ended, so that the sources which read their topics can end too. The result `soon`
 // reports that a part is about to end.
 func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
 	for _, n := range g.Nodes {

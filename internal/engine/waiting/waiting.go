@@ -1,6 +1,7 @@
 // Package waiting keeps records from overtaking the event timers of their key (rule 15.12 of docs/protocol.md).
 //
-// Records can be far ahead of the watermark. A function that got such a record at once could move or delete a timer that was due before it.
+// Records can be far ahead of the watermark. A function that got such a record at once could move or delete a timer that was due
+// before that record.
 package waiting
 
 import (
@@ -17,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// State is the map that has the event timers of a key and the records that wait for them. Its entries are, in big endian:
+// State is the map that holds the event timers of a key and the records that wait for them. Its entries are, in big endian:
 //
 //	timer:  0 | time with its sign bit flipped, 8 bytes | name                        -> nothing
 //	record: 1 | time with its sign bit flipped, 8 bytes | number of arrival, 8 bytes  -> flags, 1 byte | value
@@ -52,12 +53,13 @@ var errDamaged = errors.New("the records that wait for timers are damaged")
 type queue struct {
 	op      *chain.Operator
 	entries *state.Map[[]byte, []byte]
-	// used is about how many bytes this attempt has added to the state.
+	// `used` is the approximate number of bytes that this attempt has added to the state.
 	used int
 	key  []byte
 }
 
-// Open declares the state, and returns nil if the job does not have it. A job in strict time has it only if an earlier version had it.
+// Open declares the state for waiting records, and returns nil if the job does not have that state. A job in strict time has the
+// state only if an earlier version had it.
 func Open(op *chain.Operator, strictTime bool) (chain.Waiting, error) {
 	if op.Runtime != nil && !op.Runtime.HasState(op.UID, State) {
 		return nil, nil
@@ -70,7 +72,7 @@ func Open(op *chain.Operator, strictTime bool) (chain.Waiting, error) {
 	return &queue{op: op, entries: entries}, nil
 }
 
-// keyOf returns the prefix of the map keys with one kind and time. The result is valid until the next call.
+// keyOf returns the prefix of the map keys with the given kind and time. The result is valid until the next call.
 func (q *queue) keyOf(kind byte, at int64) []byte {
 	q.key = append(q.key[:0], kind)
 	q.key = binary.BigEndian.AppendUint64(q.key, uint64(at)^1<<63)
@@ -79,7 +81,7 @@ func (q *queue) keyOf(kind byte, at int64) []byte {
 
 func timeOf(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[1:timeEnd]) ^ 1<<63) }
 
-// first returns the map keys of the current key's earliest timer and earliest record. Each is nil if there is none.
+// `first` returns the map keys of the current key's earliest timer and earliest record. Each is nil if there is none.
 func (q *queue) first() (e workingcopy.Entry, timer, record []byte, err error) {
 	e, err = q.entries.Whole()
 	if err != nil || e.MapLen() == 0 {
@@ -234,8 +236,8 @@ func (q *queue) forgetPastTimers() error {
 	}
 }
 
-// next returns the map key of the first record if that record may be released, and otherwise nil. forced is set if the record is
-// released although an earlier timer is still pending.
+// `next` returns the map key of the first record if that record may be released, and otherwise nil. `forced` is set if the record
+// is released although an earlier timer is still pending.
 func (q *queue) next() (e workingcopy.Entry, key []byte, forced bool, err error) {
 	e, timer, record, err := q.first()
 	switch {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Window is the time from Start (inclusive) to End (exclusive).
+// Window is the time range from Start (inclusive) to End (exclusive).
 type Window struct {
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
@@ -41,17 +41,17 @@ func Later(at, duration int64) int64 {
 // each window consists of whole slices. It is not safe for concurrent use.
 type Aligned struct {
 	size, slide, offset int64
-	// step is the length of a slice, except for slices that contain a change of the zone's UTC offset.
+	// `step` is the length of a slice, except for slices that contain a change of the zone's UTC offset.
 	step int64
 	zone *time.Location
-	// months is the length of a calendar window in months, or 0.
+	// `months` is the length of a calendar window in months, or 0.
 	months time.Month
-	// The fields slice and window cache the results of the last lookups.
+	// `slice` and `window` cache the results of the last lookups.
 	slice, window Window
 }
 
 // NewAligned returns windows of the given size that start at intervals of the given slide, counted from 1970 plus the offset. If
-// zone is not nil, they follow its local time instead of UTC.
+// `zone` is not nil, the windows follow that zone's local time instead of UTC.
 func NewAligned(size, slide, offset time.Duration, zone *time.Location) (*Aligned, error) {
 	a := &Aligned{size: size.Milliseconds(), slide: slide.Milliseconds(), offset: offset.Milliseconds(), zone: zone}
 	switch {
@@ -91,7 +91,7 @@ func (a *Aligned) Slice(t int64) Window {
 	return a.slice
 }
 
-// floor returns the last time up to t that is a multiple of step, plus offset.
+// `floor` returns the latest time at or before t that equals a multiple of `step` plus `offset`.
 func floor(t, step, offset int64) int64 {
 	rest := (t - offset) % step
 	if rest < 0 {

@@ -13,8 +13,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// tableJoinAsOf joins each value with the row that its key had at the time of the value, once the watermark has reached that time.
-// If data time has not reached it yet, the value stays in state with a flag, and is joined again if its row changes.
+// tableJoinAsOf joins each value with the row that its key had at the value's timestamp, once the watermark has reached that time.
+// If data time has not reached that time yet, the value stays in state with a flag, and is joined again if its row changes.
 type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	join    Pairing[L, R, OUT]
 	value   func(ROW) *R
@@ -22,14 +22,14 @@ type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	op      *chain.Operator
 	time    *chain.TimerService
 	waiting *timeline[L]
-	// rows holds the versions of the key's row. Each version is a list of one row, or an empty list if the key was deleted.
+	// `rows` holds the versions of the key's row. Each version is a list of one row, or an empty list if the key was deleted.
 	// Provisional versions have a number above 0.
 	rows   *timeline[[]R]
 	inputs *provisional.Inputs
 	stamps *provisional.Results
 }
 
-// joinTimers is the prefix of the name of a timer for values that have arrived behind the watermark. The rest of the name is their
+// joinTimers is the name prefix of the timers for values that arrived behind the watermark. The rest of the name is the values'
 // timestamp.
 const joinTimers = "join:"
 
@@ -51,7 +51,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 	return err
 }
 
-// admit classifies the current value, and withdraws its earlier versions.
+// `admit` classifies the current value, and withdraws its earlier versions.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) admit(at int64) (provisional.Admission, error) {
 	j.stamps.Begin()
 	a, err := j.inputs.Admit(at)
@@ -163,7 +163,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowChanged(at int64) error {
 	})
 }
 
-// revise schedules a join of the values with one timestamp at the end of the batch, including values that have already been joined.
+// `revise` schedules the values with timestamp `at` to be joined at the end of the batch. This includes values that have already
+// been joined.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) revise(at int64) error {
 	return j.op.Time.Set(slot.DataTime, slot.Earliest, revisionTimers+strconv.FormatInt(at, 10), true)
 }
@@ -197,7 +198,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) takeBackValue(at int64, n uint64) err
 
 func valueOrigin(at int64, n uint64) stamp.Place { return stamp.Place{at, int64(n &^ flagged)} }
 
-// rowAt returns the row that the current key had at a time, or nil.
+// rowAt returns the row that the current key had at the given time, or nil.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowAt(at int64) (*R, error) {
 	c, err := j.rows.newest(at)
 	if err != nil || !c.Valid() {
@@ -229,7 +230,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) OnTimer(timer chain.Timer, _ K, out *
 	return j.stamps.End()
 }
 
-// joinNamed joins the values of the time that a timer names.
+// joinNamed joins the values whose timestamp is encoded in the given timer name.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinNamed(name string, out *chain.Collector[OUT]) error {
 	text, revises := strings.CutPrefix(name, revisionTimers)
 	at, err := strconv.ParseInt(strings.TrimPrefix(text, joinTimers), 10, 64)
@@ -239,7 +240,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinNamed(name string, out *chain.Col
 	return j.joinAll(at, at, revises, out)
 }
 
-// reach joins the values with one timestamp. If data time has passed that timestamp, it discards everything that later values do
+// `reach` joins the values with timestamp `at`. If data time has passed that timestamp, it discards everything that later values do
 // not need.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[OUT]) error {
 	if at > j.time.DataTime() {
@@ -263,8 +264,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[
 	return j.giveUp(at)
 }
 
-// joinAll joins the waiting values in a range of time. If the flag again is set, it also joins the values that have already been
-// joined.
+// joinAll joins the waiting values in a range of time. If `again` is set, it also joins the values that have already been joined.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, out *chain.Collector[OUT]) error {
 	values, err := j.waiting.near(from, to)
 	if err != nil {
@@ -288,7 +288,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, o
 	return nil
 }
 
-// keepJoined flags a value as joined while its row may change, and otherwise removes it.
+// keepJoined flags a value as joined if the value's row may still change. Otherwise it removes the value.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) keepJoined(w timed[L]) error {
 	if w.at <= j.time.DataTime() || !j.op.Runtime.Withdraws() {
 		return j.waiting.remove(w.at, w.n)
@@ -299,8 +299,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) keepJoined(w timed[L]) error {
 	return errors.Join(j.waiting.remove(w.at, w.n), j.waiting.put(w.at, w.n|flagged, w.v), j.time.Set(slot.DataTime, w.at, true))
 }
 
-// emit joins one value. The flag joined is set if the value has been joined before, and the flag revises is set if the result may
-// replace an earlier one.
+// `emit` joins one value. `joined` is set if the value has been joined before, and `revises` is set if the result may replace an
+// earlier one.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool, out *chain.Collector[OUT]) error {
 	row, err := j.rowAt(w.at)
 	if err != nil || row == nil && !j.join.LeftOuter {
@@ -319,7 +319,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool
 	return j.join.emit(j.op, w.v, row, at, nil, out)
 }
 
-// giveUp discards all versions of the row up to a time, except the newest. It discards the newest too if that is a deletion.
+// giveUp discards all versions of the row up to the given time, except the newest. It discards the newest too if that is a
+// deletion.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) giveUp(through int64) error {
 	for {
 		c, err := j.rows.newest(through)

@@ -12,11 +12,11 @@ import (
 type Assigner struct {
 	kind              windowKind
 	processing        bool
-	size, slide       time.Duration // for sessions, size is the gap
+	size, slide       time.Duration // for sessions, `size` is the gap
 	Offset            time.Duration
 	Zone              *time.Location
 	counted, interval int64
-	// months is the length of calendar windows in months. For weeks, the offset counts from Monday.
+	// `months` is the length of calendar windows in months. For weeks, the offset counts from Monday.
 	months int
 	weeks  bool
 }
@@ -29,12 +29,12 @@ const (
 	byCount
 )
 
-// fields returns how many fields of a Part are stored.
+// `fields` returns how many fields of a Part are stored.
 func (k windowKind) fields() int {
 	return map[windowKind]int{byTime: 1, bySession: sessionFields, byCount: 4}[k]
 }
 
-// Sliding returns windows of the given size that start at intervals of the given slide. If the flag processing is set, they follow
+// Sliding returns windows of the given size that start at intervals of the given slide. If `processing` is set, the windows follow
 // the clock instead of event time.
 func Sliding(size, slide time.Duration, processing bool) Assigner {
 	return Assigner{size: size, slide: slide, processing: processing}
@@ -45,8 +45,8 @@ func Sessions(gap time.Duration, processing bool) Assigner {
 	return Assigner{kind: bySession, size: gap, processing: processing}
 }
 
-// Counted returns count windows. The parameter size is how many of a key's newest values a window covers, and the parameter slide
-// is the number of values between two windows.
+// Counted returns count windows. `size` is how many of a key's newest values a window covers, and `slide` is the number of values
+// between two windows.
 func Counted(size, slide int) Assigner {
 	return Assigner{kind: byCount, counted: int64(size), interval: int64(slide)}
 }
@@ -86,7 +86,7 @@ func (a Assigner) aligned() (*Aligned, error) {
 	return NewAligned(a.size, a.slide, a.Offset, a.Zone)
 }
 
-// definition describes the windows for the job's specification.
+// `definition` describes the windows for the job's specification.
 func (a Assigner) definition() *holdfastv1.WindowDefinition {
 	d := &holdfastv1.WindowDefinition{ProcessingTime: a.processing}
 	switch a.kind {

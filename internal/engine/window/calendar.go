@@ -21,7 +21,8 @@ func Months(months int, processing bool) Assigner {
 	return Assigner{months: months, processing: processing}
 }
 
-// newMonths returns monthly windows in a zone, or in UTC if zone is nil. offset shifts their start in local time.
+// newMonths returns monthly windows in the given time zone, or in UTC if `zone` is nil. `offset` shifts the windows' start in local
+// time.
 func newMonths(months int, offset time.Duration, zone *time.Location) (*Aligned, error) {
 	switch {
 	case months != 1 && months != 3 && months != 12:

@@ -9,8 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
-// Combine lets the senders of a window operator aggregate its values in advance, if that cannot change any result: the windows
-// follow event time, the order of values does not matter to fn, and no single value is ever emitted or causes a result.
+// Combine lets the senders of a window operator pre-aggregate the operator's values, if doing so cannot change any result. That
+// requires three things: the windows follow event time, fn does not depend on the order of values, and no individual value is ever
+// emitted or triggers a result.
 func Combine[T, ACC, OUT any](n *chain.Node, plan Plan, fn aggregate.Function[T, ACC, OUT]) {
 	a := plan.Assigner
 	codec, err := statecodec.New[ACC]()
@@ -40,13 +41,14 @@ func Combine[T, ACC, OUT any](n *chain.Node, plan Plan, fn aggregate.Function[T,
 }
 
 type combiner[T, ACC, OUT any] struct {
-	// windows is nil for sessions, which have a gap.
+	// `windows` is nil for sessions, which have a gap.
 	windows  *Aligned
 	gap      int64
 	contents Aggregated[T, ACC, OUT]
 }
 
-// Slice implements chain.Combiner. Whether a value between two windows is late depends on its own time, so it is not combined.
+// Slice implements chain.Combiner. Whether a value between two windows is late depends on the value's own timestamp, so such a
+// value is not combined.
 func (c *combiner[T, ACC, OUT]) Slice(at int64) (int64, bool) {
 	if c.windows == nil { // values that are less than a gap apart are in the same session
 		return at - floorMod(at, c.gap), true
@@ -80,7 +82,7 @@ func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
 	return err
 }
 
-// accumulate adds the current record to the old accumulator, and appends the result to dst.
+// `accumulate` adds the current record to the old accumulator, and appends the result to dst.
 func (o *openWindows[T, V]) accumulate(dst, old []byte, v T, place int64) ([]byte, error) {
 	switch {
 	case o.combined == nil:

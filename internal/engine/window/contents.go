@@ -14,7 +14,7 @@ import (
 
 // Contents decides what a window stores for its values of type T, and computes the window's result of type V.
 type Contents[T, V any] interface {
-	// Open is called once in each attempt, before the first value. typ names the type of accumulators.
+	// Open is called once in each attempt, before the first value. `typ` names the accumulator type.
 	Open(op *chain.Operator) (typ string, err error)
 	// Accumulate adds v to the old accumulator, and appends the result to dst. The old accumulator is nil for the first value, and
 	// may share memory with dst.
@@ -33,16 +33,16 @@ type Contents[T, V any] interface {
 
 // DeferredContents are contents that collect values and add them to the stored accumulators later, many at once.
 type DeferredContents interface {
-	// Bind hands over the state that has the accumulators.
+	// Bind gives the contents access to the state that holds the accumulators.
 	Bind(stored StoredParts)
-	// Settle adds the collected values if a result needs that, and Flush adds them in any case.
+	// Settle adds the collected values only if a result requires them. Flush always adds them.
 	Settle() error
 	Flush() error
 	// Accumulators decodes a result for a dead letter.
 	Accumulators(result []byte) []any
 }
 
-// withInputs returns parts and the accumulators of single provisional values, in the order of their times.
+// withInputs returns the given parts together with the accumulators of the individual provisional values, in time order.
 func withInputs(parts []Part, inputs []provisional.Input) []Part {
 	if len(inputs) == 0 {
 		return parts
@@ -55,7 +55,7 @@ func withInputs(parts []Part, inputs []provisional.Input) []Part {
 	return all
 }
 
-// include merges the old accumulator with the accumulator of a value that was set aside, and appends the result.
+// `include` merges the old accumulator with the accumulator of a value that was set aside, and appends the result.
 func include(merge func([]byte, []Part) ([]byte, error), dst, old []byte, in provisional.Input) ([]byte, error) {
 	if old == nil {
 		return append(dst, in.Data...), nil
@@ -67,8 +67,8 @@ func include(merge func([]byte, []Part) ([]byte, error), dst, old []byte, in pro
 type Aggregated[T, ACC, OUT any] struct {
 	Fn    aggregate.Function[T, ACC, OUT]
 	codec statecodec.Codec[ACC]
-	// The field values is set if provisional inputs are stored as values instead of accumulators. A program whose windows never
-	// merge may have a Merge that does nothing.
+	// `values` is set if provisional inputs are stored as values instead of accumulators. A program whose windows never merge may
+	// have a Merge that does nothing.
 	values *statecodec.Codec[T]
 }
 
@@ -93,7 +93,7 @@ func (a *Aggregated[T, ACC, OUT]) Accumulate(dst, old []byte, v T, _ int64) ([]b
 	return a.codec.Encode(dst, a.Fn.Add(v, acc))
 }
 
-// begin returns an accumulator that may be changed.
+// `begin` returns an accumulator that the caller may modify.
 func (a *Aggregated[T, ACC, OUT]) begin(old []byte) (ACC, error) {
 	if old != nil {
 		return a.codec.Decode(old)
@@ -240,7 +240,7 @@ func (r *Reduced[T]) Result(parts []Part, inputs []provisional.Input, _, _ int64
 // Drop implements Contents.
 func (r *Reduced[T]) Drop(int64, int64) error { return nil }
 
-// Listed keeps the values one by one. The accumulator counts them.
+// Listed stores the values individually. The accumulator counts them.
 type Listed[T any] struct{ values *timeline[T] }
 
 // ElementsState names the state that holds the individual values of windows whose function gets all values.
@@ -258,7 +258,7 @@ func (l *Listed[T]) Accumulate(dst, old []byte, v T, place int64) ([]byte, error
 	return binary.LittleEndian.AppendUint64(dst, n+1), l.values.add(place, n, v)
 }
 
-// counted decodes an accumulator that holds a count.
+// `counted` decodes an accumulator that holds a count.
 func counted(acc []byte) uint64 {
 	if acc == nil {
 		return 0

@@ -1,6 +1,6 @@
 package window
 
-// countWindows are windows by count. They use blocks of values as slices, and the values' numbers as times.
+// countWindows implements count windows. It uses blocks of values as slices, and the values' sequence numbers as times.
 type countWindows[T, V any] struct {
 	*openWindows[T, V]
 	size, slide, block int64
@@ -41,7 +41,7 @@ func (c *countWindows[T, V]) take(v T) (bool, error) {
 	return true, c.Save(parts)
 }
 
-// complete emits the result for the newest values, and returns the blocks that the next window needs.
+// `complete` emits the result for the newest values, and returns the blocks that the next window needs.
 func (c *countWindows[T, V]) complete(parts []Part, number int64) ([]Part, error) {
 	for len(parts) > 0 && parts[0].Start < number-c.size {
 		parts = parts[1:] // drop blocks before the window, as when the slide is larger than the size

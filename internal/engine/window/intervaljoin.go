@@ -16,7 +16,7 @@ import (
 // no partner can arrive. A left value without a partner is emitted as soon as the watermark passes its interval, and is withdrawn
 // if a partner arrives after all.
 //
-// A provisional value is kept among the others. Its withdrawal removes it, and withdraws its pairs.
+// A provisional value is stored with the other values. When it is withdrawn, the value is removed and its pairs are withdrawn too.
 type intervalJoin[K, L, R, OUT any] struct {
 	join         Pairing[L, R, OUT]
 	lower, upper int64
@@ -24,16 +24,16 @@ type intervalJoin[K, L, R, OUT any] struct {
 	time         *chain.TimerService
 	left         *timeline[L]
 	right        *timeline[R]
-	// The state alone holds the left values of a left join that have no partner yet. Only its keys are used.
+	// `alone` holds the left values of a left join that have no partner yet. Only the keys of this state are used.
 	alone  *timeline[bool]
 	strict bool
-	// leftSpan and rightSpan are how long after its own time a value expires.
+	// leftSpan and rightSpan are how long after its timestamp a left or a right value expires.
 	leftSpan, rightSpan int64
 	// rightKept is how long a right value is kept. It is rightSpan, unless a left value may have to find out whether it has another partner.
 	rightKept int64
 	inputs    *provisional.Inputs
 	stamps    *provisional.Results
-	// Values are discarded at multiples of step, so that not every value needs a timer.
+	// Values are discarded at multiples of `step`, so that not every value needs a timer.
 	step int64
 }
 
@@ -90,8 +90,8 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 	return nil
 }
 
-// expireAt sets a timer for the expiry of a value. The parameter passed is the time up to which event timers have fired. If the
-// expiry is not after that time, the timer follows data time.
+// expireAt sets a timer for the expiry of a value. `passed` is the time up to which event timers have fired. If the expiry is not
+// after that time, the timer follows data time.
 func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 	at = j.roundUp(at)
 	if at <= passed && (!j.strict || j.time.DataTime() < j.time.CurrentWatermark()) {
@@ -107,7 +107,8 @@ func (j *intervalJoin[K, L, R, OUT]) roundUp(at int64) int64 {
 	return at
 }
 
-// expireAfter sets the timer of a new value that is kept for span, unless the value before it is waiting for the same timer.
+// expireAfter sets the expiry timer for a new value that is kept for `span`, unless the preceding value is already waiting for the
+// same timer.
 func (j *intervalJoin[K, L, R, OUT]) expireAfter(at, before, span int64) error {
 	passed := j.time.CurrentWatermark()
 	if before != chain.BeginOfTime && before+span > passed && j.roundUp(before+span) >= at+span {
@@ -116,15 +117,15 @@ func (j *intervalJoin[K, L, R, OUT]) expireAfter(at, before, span int64) error {
 	return j.expireAt(at+span, passed)
 }
 
-// arrival says how a join treats the current value.
+// `arrival` says how a join treats the current value.
 type arrival struct {
 	provisional.Admission
 	at int64
-	// keep is set if a partner may still arrive for the value.
+	// `keep` is set if a partner may still arrive for the value.
 	keep bool
 }
 
-// admit classifies the current value, and withdraws its earlier versions.
+// `admit` classifies the current value, and withdraws its earlier versions.
 func (j *intervalJoin[K, L, R, OUT]) admit(span int64) (a arrival, err error) {
 	j.stamps.Begin()
 	a.at = j.time.Timestamp()
@@ -187,8 +188,8 @@ func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (
 	return n, j.expireAfter(a.at, before, j.leftSpan)
 }
 
-// leaveAlone notes that a left value has no partner. If the watermark has passed it, the flag promptly says whether to emit it at
-// the end of the batch.
+// leaveAlone records that a left value has no partner. If the watermark has passed the value, `promptly` says whether to emit the
+// value at the end of the batch.
 func (j *intervalJoin[K, L, R, OUT]) leaveAlone(at int64, n uint64, promptly bool) error {
 	reached := j.time.CurrentWatermark()
 	switch err := j.alone.put(at, n, true); {
@@ -248,7 +249,8 @@ func (j *intervalJoin[K, L, R, OUT]) keepRight(a *arrival, v R) (uint64, error) 
 	return n, j.expireAfter(a.at, before, j.rightKept)
 }
 
-// matchAll notes that left values are about to get a partner. It returns the indexes of those that had been emitted without one.
+// matchAll notes that left values are about to get a partner. It returns the indexes of the values that had been emitted without a
+// partner.
 func (j *intervalJoin[K, L, R, OUT]) matchAll(lefts []timed[L]) (withdrawn map[int]bool, err error) {
 	for i := 0; j.alone != nil && i < len(lefts); i++ {
 		emitted, err := j.takeUnmatched(lefts[i].at, lefts[i].n)
@@ -414,8 +416,8 @@ func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain
 	return nil
 }
 
-// expire drops the expired values of one side, and sets the timers for the next values. Most values already have a timer, unless
-// they were kept for data time or the bounds have changed. See expireAt for the parameter passed.
+// `expire` drops the expired values of one side, and sets the timers for the next values. Most values already have a timer, unless
+// they were kept for data time or the bounds have changed. See expireAt for the parameter `passed`.
 func expire[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *timeline[V], span, expired, passed int64) error {
 	from := int64(chain.BeginOfTime)
 	if expired > chain.BeginOfTime+max(span, 0) {

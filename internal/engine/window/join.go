@@ -25,8 +25,8 @@ func (f *Pairing[L, R, OUT]) put(left L, right *R, out *chain.Collector[OUT]) er
 	return err
 }
 
-// emit joins one pair, as a unit that can fail separately. The parameter at holds the time and the label of the results. The window
-// is nil unless the join has windows.
+// `emit` joins one pair, as a unit that can fail separately. `at` holds the time and the label of the results. `window` is nil
+// unless the join has windows.
 func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at chain.OutputTime, window *Window, out *chain.Collector[OUT]) error {
 	before := op.Task.OutputAt
 	defer op.Time.PutOutAt(before)
@@ -70,7 +70,7 @@ var joinNames = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN: "TableJoin", holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF: "TableJoinAsOf",
 }
 
-// AddJoin adds the operator of a join. The flag missing is set if the program has passed no function.
+// AddJoin adds the operator of a join. `missing` is set if the program has passed no function.
 func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, missing bool, fn Joiner[K, L, R, OUT]) *chain.Stream[OUT] {
 	d := fn.Definition()
 	if missing {

@@ -8,11 +8,11 @@ import (
 type Layout struct {
 	definition *holdfastv1.WindowDefinition
 	kind       windowKind
-	// aligned is nil for sessions and count windows.
+	// `aligned` is nil for sessions and count windows.
 	aligned *Aligned
 }
 
-// Stored is an accumulator with the times that it covers, or in a count window with the numbers of its values.
+// Stored is an accumulator together with the time range that it covers. In a count window, the range consists of value numbers.
 type Stored struct {
 	Window
 	Accumulator []byte
@@ -52,7 +52,7 @@ func (l *Layout) Parts(typ string, b []byte) (all []Stored, err error) {
 	return all, nil
 }
 
-// FirstAfter returns the first window that ends after t. The windows must be neither sessions nor by count.
+// FirstAfter returns the first window that ends after t. The windows must be neither session windows nor count windows.
 func (l *Layout) FirstAfter(t int64) Window { return l.aligned.FirstAfter(t) }
 
 // From returns the sliding or count window that begins at the given start.

@@ -12,7 +12,7 @@ const rememberedMisses = 4096
 
 var missSeed = maphash.MakeSeed()
 
-// misses holds the hashes of some recent keys whose values have found no row in a table. It is not stored as state, and is used
+// `misses` holds the hashes of some recent keys whose values have found no row in a table. It is not stored as state, and is used
 // only for a warning.
 type misses struct{ hashes *[rememberedMisses]uint64 }
 

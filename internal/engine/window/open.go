@@ -15,28 +15,29 @@ import (
 type openWindows[T, V any] struct {
 	StoredParts
 	contents Contents[T, V]
-	// deferred is the same object as contents if the contents defer adding values. Otherwise it is nil.
+	// `deferred` is the same object as `contents` if the contents defer adding values. Otherwise `deferred` is nil.
 	deferred DeferredContents
 	// typ is the type of the accumulators.
 	typ        string
 	time       *chain.TimerService
 	early      *chain.TimerService
 	processing bool
-	// revises is set if closed windows are kept until data time has passed them.
+	// `revises` is set if closed windows are kept until data time has passed them.
 	revises  bool
 	lateness int64
-	// grace is 1 if data time must pass a session by one more ms, because a value right after the session's last ms still joins it.
+	// `grace` is 1 if data time must pass a session by one more ms, because a value right after the session's last ms still joins
+	// the session.
 	grace int64
 	// closedThrough is the last ms of the newest window that an earlier version of the program has discarded.
 	closedThrough int64
 	every         int64 // ms between early results, or 0 if there are none
 	results       []windowResult[V]
-	// The field inputs holds the provisional values of the windows, and the field stamps withdraws their results.
+	// `inputs` holds the provisional values of the windows, and `stamps` withdraws their results.
 	inputs *provisional.Inputs
 	stamps *provisional.Results
-	// combined describes the current record if that record stands for several values, and is nil otherwise.
+	// `combined` describes the current record if that record stands for several values, and is nil otherwise.
 	combined *chain.Combined
-	// acc and pair are reusable buffers.
+	// `acc` and `pair` are reusable buffers.
 	acc  []byte
 	pair [2]Part
 }
@@ -48,12 +49,12 @@ type windowResult[V any] struct {
 	occasion
 }
 
-// occasion says why a window emits a result.
+// An `occasion` says why a window emits a result.
 type occasion struct {
-	// revision is nil for a first result.
+	// `revision` is nil for a first result.
 	revision *Revision
-	// The flag early is set for an early result. The flag optional is set for a revision that the window emits only because of its
-	// lateness or early results.
+	// `early` is set for an early result. `optional` is set for a revision that the window emits only because of its lateness or
+	// early results.
 	early, optional bool
 }
 
@@ -111,8 +112,8 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	return o, err
 }
 
-// The method at returns the time that assigns the current value to its windows. The method reached returns the newest ms that has
-// fully passed.
+// `at` returns the time that assigns the current value to its windows. `reached` returns the newest millisecond that has fully
+// passed.
 func (o *openWindows[T, V]) at() int64 {
 	if o.processing {
 		return o.time.CurrentProcessingTime()
@@ -127,7 +128,7 @@ func (o *openWindows[T, V]) reached() int64 {
 	return o.time.CurrentWatermark()
 }
 
-// horizon returns the current time against which windows expire.
+// `horizon` returns the current time against which windows expire.
 func (o *openWindows[T, V]) horizon() int64 {
 	if !o.revises {
 		return o.reached()
@@ -145,12 +146,12 @@ func (o *openWindows[T, V]) givenUp(w Window, at int64) bool {
 	return w.GivenUp(at, o.lateness) || w.MaxTime() <= o.closedThrough
 }
 
-// expiry returns the time at which a window is discarded.
+// `expiry` returns the time at which a window is discarded.
 func (o *openWindows[T, V]) expiry(w Window) int64 {
 	return Later(w.MaxTime(), o.lateness)
 }
 
-// revise notes that a closed window is to be emitted again at the end of the batch.
+// `revise` schedules a closed window to be emitted again at the end of the batch.
 func (o *openWindows[T, V]) revise(window string) error {
 	return o.Op.Time.Set(slot.DataTime, slot.Earliest, revisionTimers+window, true)
 }
@@ -163,11 +164,11 @@ func (o *openWindows[T, V]) keepUntil(expiry int64) error {
 // closedParts are the parts of a key that are kept only for revisions.
 type closedParts struct {
 	parts, bytes int
-	// first is the earliest expiry of those parts.
+	// `first` is the earliest expiry of those parts.
 	first int64
 }
 
-// add counts a slice or a session with its parts.
+// `add` counts a slice or a session with its parts.
 func (c *closedParts) add(parts []Part, expiry int64) {
 	if c.parts == 0 || expiry < c.first {
 		c.first = expiry
@@ -178,7 +179,7 @@ func (c *closedParts) add(parts []Part, expiry int64) {
 	}
 }
 
-// keep sets the timer that discards the first closed part. If there are too many closed parts, it asks the host to advance data
+// `keep` sets the timer that discards the first closed part. If there are too many closed parts, it asks the host to advance data
 // time.
 func (o *openWindows[T, V]) keep(closed closedParts) error {
 	if closed.parts == 0 {
@@ -190,20 +191,20 @@ func (o *openWindows[T, V]) keep(closed closedParts) error {
 	return o.keepUntil(closed.first)
 }
 
-// add adds a value to a part.
+// `add` adds the value v to part p.
 func (o *openWindows[T, V]) add(p *Part, v T, place int64) (err error) {
 	o.acc, err = o.accumulate(o.acc[:0], p.Acc, v, place)
 	p.Acc = o.acc
 	return err
 }
 
-// include adds a provisional input to a part, once the input is final.
+// `include` adds a provisional input to a part, once the input is final.
 func (o *openWindows[T, V]) include(p *Part, in provisional.Input) (err error) {
 	p.Acc, err = o.contents.Include(nil, p.Acc, in)
 	return err
 }
 
-// complete emits the result of a time window, unless the window is empty. The parameter parts holds the window's stored parts.
+// `complete` emits the result of a time window, unless the window is empty. `parts` holds the window's stored parts.
 func (o *openWindows[T, V]) complete(w Window, parts []Part, why occasion) error {
 	inputs, err := o.inputs.Between(w.Start, w.MaxTime())
 	if err != nil || len(parts)+len(inputs) == 0 {
@@ -212,10 +213,10 @@ func (o *openWindows[T, V]) complete(w Window, parts []Part, why occasion) error
 	return o.give(w, parts, inputs, w.Start, w.End, why)
 }
 
-// withdraw retracts the results that a window has emitted so far.
+// `withdraw` retracts the results that a window has emitted so far.
 func (o *openWindows[T, V]) withdraw(w Window) { o.stamps.Withdraw(originOf(w), w.MaxTime()) }
 
-// give computes the result of a window, and queues it for output. If the computation fails, only this result fails.
+// `give` computes the result of a window, and queues it for output. If the computation fails, only this result fails.
 func (o *openWindows[T, V]) give(w Window, parts []Part, inputs []provisional.Input, from, to int64, why occasion) error {
 	if f := o.deferred; f != nil { // a value that cannot be added fails as its own record
 		if err := f.Settle(); err != nil {
@@ -246,7 +247,7 @@ func (o *openWindows[T, V]) give(w Window, parts []Part, inputs []provisional.In
 	return err
 }
 
-// wake sets a timer that fires once the given ms has passed.
+// `wake` sets a timer that fires once the millisecond `over` has passed.
 func (o *openWindows[T, V]) wake(over int64) error {
 	if o.processing {
 		return o.time.RegisterProcessingTimeTimer(over + 1)
@@ -254,7 +255,7 @@ func (o *openWindows[T, V]) wake(over int64) error {
 	return o.time.RegisterEventTimeTimer(over)
 }
 
-// change marks a part as changed, so that the next early results include it.
+// `change` marks a part as changed, so that the next early results include it.
 func (o *openWindows[T, V]) change(parts []Part, i int) error {
 	if o.every == 0 || parts[i].changed {
 		return nil
@@ -263,11 +264,12 @@ func (o *openWindows[T, V]) change(parts []Part, i int) error {
 	return o.earlyAt(o.early)
 }
 
-// inputsPerSecond is the number of provisional inputs of a key at which its early results are at least one second apart.
+// inputsPerSecond is a threshold on a key's provisional inputs. Once a key has this many, its early results are at least one second
+// apart.
 const inputsPerSecond = 20_000
 
-// earlyInterval returns the ms between the early results of a key. Each result reads all provisional inputs, so many of them make early
-// results rarer. Doubling keeps the timers few.
+// earlyInterval returns the interval between a key's early results, in ms. Each result reads all provisional inputs, so the
+// interval grows with the number of inputs. It grows by doubling, which keeps the number of timers low.
 func earlyInterval(every int64, inputs int) int64 {
 	for every < int64(inputs/inputsPerSecond)*1000 {
 		every *= 2

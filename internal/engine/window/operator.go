@@ -9,13 +9,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// operator is the function of every kind of window. T is the type of the values, V that of a window's result, and OUT that of the
-// output.
+// `operator` implements every kind of window. T is the value type, V is the type of a window's result, and OUT is the output type.
 type operator[K, T, V, OUT any] struct {
 	plan     Plan
 	selector func(T) K
-	// begin creates the parts that belong to one attempt: the contents, which store the values, and the finisher, which emits a
-	// result. The result function is the program's window function, if there is one; it may have Open and Close.
+	// `begin` creates the components that belong to one attempt: the contents, which store the values, and the finisher, which
+	// emits a result. The result `function` is the program's window function, if there is one; it may have Open and Close.
 	begin func() (c Contents[T, V], finish Finisher[K, V, OUT], function any)
 
 	finish   Finisher[K, V, OUT]
@@ -32,30 +31,30 @@ type Finisher[K, V, OUT any] func(key K, w Window, value V, out *chain.Collector
 
 // windowsOf holds the behaviour that differs between sliced, session and count windows. Their results go to openWindows.
 type windowsOf[T any] interface {
-	// take adds a value. It returns false if the value is late.
+	// `take` adds a value. It returns false if the value is late.
 	take(v T) (inTime bool, err error)
-	// The method over emits the windows that are complete at the given ms, and drops the parts that are not needed any more. If
-	// byData is set, it only drops parts.
+	// `over` emits the windows that are complete at the given ms, and drops the parts that are not needed any more. If byData is
+	// set, it only drops parts.
 	over(at int64, byData bool) error
-	// revised emits the pending revision that a timer names.
+	// `revised` emits the pending revision that a timer names.
 	revised(window string) error
-	// soFar emits early results of the open windows that have changed. The parameter window is the rest of the timer's name after
-	// earlyTimers.
+	// soFar emits early results of the open windows that have changed. `window` is the rest of the timer's name after earlyTimers.
 	soFar(window string) error
 }
 
 // eventWindows are event-time windows, which also accept provisional values.
 type eventWindows interface {
-	// skips reports whether a time is between two windows.
+	// `skips` reports whether the given time falls into a gap between two windows.
 	skips(at int64) bool
-	// admits reports whether a value with this timestamp belongs to a window that has not expired.
+	// `admits` reports whether a value with this timestamp belongs to a window that has not expired.
 	admits(at int64) bool
-	// hasInputs reports whether a time has provisional inputs, for inputsChanged. Windows that do not care report false.
+	// hasInputs reports whether the given timestamp has provisional inputs. The result is passed to inputsChanged. Windows that do
+	// not need it return false.
 	hasInputs(at int64) (bool, error)
-	// inputsChanged updates the results for a timestamp whose provisional inputs have changed. The flag had is set if that
-	// timestamp had provisional inputs before.
+	// inputsChanged updates the results for a timestamp whose provisional inputs have changed. `had` is set if that timestamp had
+	// provisional inputs before.
 	inputsChanged(at int64, had bool) error
-	// fold adds a provisional input to the accumulators permanently. This changes no result.
+	// `fold` adds a provisional input to the accumulators permanently. This changes no result.
 	fold(in provisional.Input) error
 }
 
@@ -94,7 +93,7 @@ func (w *operator[K, T, V, OUT]) Open(op *chain.Operator) (err error) {
 // Close closes the program's function.
 func (w *operator[K, T, V, OUT]) Close() error { return chain.CloseFunction(w.function) }
 
-// take is called with each value.
+// `take` is called with each value.
 func (w *operator[K, T, V, OUT]) take(v T) error {
 	if c := w.op.TakeCombined(); c != nil {
 		return w.takeCombined(v, c)
@@ -276,7 +275,7 @@ func (w *operator[K, T, V, OUT]) OnTimer(timer chain.Timer, key K, _ *chain.Coll
 	return w.putOut(key)
 }
 
-// settleInputs removes the provisional inputs that a timer withdraws, or folds in those that are final by now.
+// settleInputs removes the provisional inputs that a timer withdraws, or folds in the inputs that are final by now.
 func (w *operator[K, T, V, OUT]) settleInputs(timer chain.Timer) error {
 	kind, inputs := w.kind.(eventWindows), w.open.inputs
 	withdrawn, final, err := inputs.OnTimer(timer)

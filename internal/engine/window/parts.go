@@ -10,14 +10,15 @@ import (
 
 // Part is the stored accumulator for some values of a key: a slice of time, a session, or a block of counted values.
 type Part struct {
-	// Start and end are the part's range of time, or of value numbers. For a slice, end is 0, because it follows from Start.
+	// Start and `end` delimit the part's range of times or value numbers. For a slice, `end` is 0, because it can be derived from
+	// Start.
 	Start, end int64
-	// The fields first and last are the timestamps of the first and the last value in a block of a count window.
+	// `first` and `last` are the timestamps of the first and the last value in a block of a count window.
 	first, last int64
-	// changed is set if no early result has the part's current value. For a session that the watermark has closed, it means that a
-	// revision is pending.
+	// `changed` is set if no early result includes the part's current value. For a session that the watermark has closed, the flag
+	// means that a revision is pending.
 	changed bool
-	// unstored is set for a slice that has only provisional inputs, and so no accumulator.
+	// `unstored` is set for a slice that has only provisional inputs, and so no accumulator.
 	unstored bool
 	Acc      []byte
 }
@@ -26,17 +27,17 @@ type Part struct {
 //
 //	start * 2 + changed, 8 bytes | end, 8 bytes, not of slices | first and last, 16 bytes, of counted values | accumulator
 //
-// An accumulator that is not a number is preceded by its length, in 4 bytes. So a count in a tumbling window has 16 bytes, which
-// the working copy stores inline with the key.
+// An accumulator that is not a number is preceded by its length, in 4 bytes. A count in a tumbling window thus takes 16 bytes,
+// which the working copy stores inline with the key.
 //
-// After the current sessions come the sessions whose results a revision will replace. They are stored with start and end swapped,
-// and with an empty accumulator.
+// After the current sessions come the sessions whose results a revision will replace. They are stored with their start and end
+// swapped, and with an empty accumulator.
 type PartFormat struct {
 	numbers bool
 	fields  int
 }
 
-// formatOf returns the format for a kind of windows whose accumulators have the named type.
+// formatOf returns the format for the given window kind and accumulator type.
 func formatOf(kind windowKind, typ string) PartFormat {
 	return PartFormat{numbers: typ == "int64" || typ == "float64", fields: kind.fields()}
 }
@@ -90,7 +91,7 @@ func (f PartFormat) IsReplaced(p Part) bool {
 
 const sessionFields = 2
 
-// find returns the offset of a slice's accumulator in b, or a negative number if there is none. It searches only unchanged parts
+// `find` returns the offset of a slice's accumulator in b, or a negative number if there is none. It searches only unchanged parts
 // with numeric accumulators.
 func (f PartFormat) find(b []byte, start int64) int {
 	for at := len(b) - 2*NumberBytes; at >= 0; at -= 2 * NumberBytes {
@@ -106,7 +107,7 @@ type StoredParts struct {
 	Op     *chain.Operator
 	Index  int
 	Format PartFormat
-	// The field replaced holds the sessions of the key whose results a revision is to replace. Load sets them, and Save keeps them.
+	// `replaced` holds the sessions of the key whose results a revision will replace. Load sets them, and Save keeps them.
 	replaced []Window
 	// The following buffers are reused.
 	parts         []Part

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Stream is a stream whose values are in windows.
+// Stream is a stream whose values are grouped into windows.
 type Stream[K, T any] struct {
 	Keyed *chain.KeyedStream[K, T]
 	Plan  Plan
@@ -28,7 +28,7 @@ type Plan struct {
 
 // Bounds of the windows that a node runs for a program.
 const (
-	// MaxMillis is a hundred years: sums of a few such times do not overflow.
+	// MaxMillis is a hundred years in milliseconds. Sums of a few such durations do not overflow.
 	MaxMillis = 100 * 366 * 24 * 3600 * 1000
 	// MaxOverlap is the maximum number of sliding windows that one record may belong to.
 	MaxOverlap = 100_000
@@ -64,9 +64,9 @@ func (p *Plan) check() error {
 	return nil
 }
 
-// Add adds a window operator. The parameter aggregate names what the operator computes, and the flag missing is set if the program
-// has passed no function. The function begin is called for each attempt. It returns the contents, the finisher, and the program's
-// function that must be opened and closed, which may be nil.
+// Add adds a window operator. `aggregate` names what the operator computes. `missing` is set if the program has passed no function.
+// `begin` is called for each attempt. It returns the contents, the finisher, and the program's function that must be opened and
+// closed, which may be nil.
 func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool, begin func() (Contents[T, V], Finisher[K, V, OUT], any)) *chain.Stream[OUT] {
 	env := w.Keyed.Base.Graph
 	if err := w.Plan.check(); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 )
 
-// sessionWindows are windows that end when a key has had no value for a given gap.
+// sessionWindows implements windows that end when a key has had no value for a given gap.
 //
 // The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
 // emit results are computed from both. If a session changes after it has emitted a result, a note of its former bounds stays in
@@ -24,12 +24,12 @@ type sessionWindows[T, V any] struct {
 
 func (p Part) session() Window { return Window{Start: p.Start, End: p.end} }
 
-// The method alone returns the session of a single value.
+// `alone` returns the session of a single value.
 func (s *sessionWindows[T, V]) alone(at int64) Window {
 	return Window{Start: at, End: Later(at, s.gap)}
 }
 
-// load returns the parts and the sessions of the current key. Both are valid until the next call.
+// `load` returns the parts and the sessions of the current key. Both are valid until the next call.
 func (s *sessionWindows[T, V]) load() ([]Part, []Window, error) {
 	parts, err := s.Load()
 	if err != nil {
@@ -61,7 +61,7 @@ func (s *sessionWindows[T, V]) sessionsOf(parts []Part, times []int64) []Window 
 	return s.open
 }
 
-// current returns the session that the current record forms by itself. A combined record has several values.
+// `current` returns the session that the current record forms by itself. A combined record has several values.
 func (s *sessionWindows[T, V]) current() Window {
 	if c := s.combined; c != nil {
 		return Window{Start: c.Earliest, End: Later(c.Latest, s.gap)}
@@ -133,7 +133,8 @@ func (s *sessionWindows[T, V]) onlyGrows(newest Window, at, reached int64) bool 
 	return newest.Start <= at && at <= newest.End && newest.MaxTime() > max(reached, s.closedThrough) && s.every == 0 && !s.inputs.Exist()
 }
 
-// supersede notes that some sessions are merged into w. The result awake is true if one of them already has a timer that w can use.
+// `supersede` records that some sessions are merged into w. The result `awake` is true if one of them already has a timer that w
+// can use.
 func (s *sessionWindows[T, V]) supersede(parts []Part, sessions []Window, w Window, reached int64) (awake bool, err error) {
 	next := s.next(w, reached)
 	for _, was := range sessions {
@@ -156,8 +157,8 @@ func hasChanged(parts []Part) bool {
 
 func (w Window) overlaps(other Window) bool { return w.Start < other.End && other.Start < w.End }
 
-// note records that the result of a session must be replaced. The replacement has to happen before downstream operators treat that
-// result as final.
+// `note` records that the result of a session must be replaced. The replacement has to happen before downstream operators treat
+// that result as final.
 func (s *sessionWindows[T, V]) note(was Window) error {
 	if !slices.Contains(s.replaced, was) {
 		s.replaced = append(s.replaced, was)
@@ -224,8 +225,8 @@ func (s *sessionWindows[T, V]) inputsChanged(at int64, had bool) error {
 	return errors.Join(err, s.Save(parts))
 }
 
-// renew schedules the next result of a session whose provisional inputs have changed. A note with the session's own bounds marks it
-// as stale.
+// `renew` schedules the next result of a session whose provisional inputs have changed. A note with the session's own bounds marks
+// the session as stale.
 func (s *sessionWindows[T, V]) renew(w Window, reached int64) (err error) {
 	switch {
 	case w.Fires(reached):
@@ -271,7 +272,7 @@ func (s *sessionWindows[T, V]) takeReplaced(w Window) (revision *Revision) {
 	return revision
 }
 
-// next returns the first ms after the given time at which a session closes or expires.
+// `next` returns the first ms after the given time at which a session closes or expires.
 func (s *sessionWindows[T, V]) next(w Window, reached int64) int64 {
 	if !w.Fires(reached) {
 		return w.MaxTime()
@@ -279,7 +280,8 @@ func (s *sessionWindows[T, V]) next(w Window, reached int64) int64 {
 	return s.expiry(w)
 }
 
-// emit emits the result of a session, as a revision of the sessions that it replaces. If it replaces none, why.revision is used.
+// `emit` emits a session's result as a revision of the sessions that the session replaces. If the session replaces none,
+// why.revision is used.
 func (s *sessionWindows[T, V]) emit(parts []Part, w Window, why occasion) error {
 	own := within(parts, w)
 	for i := range own {
@@ -315,7 +317,7 @@ func (s *sessionWindows[T, V]) revised(string) error {
 	return s.Save(parts)
 }
 
-// finish emits the result of a session that the watermark has just reached.
+// `finish` emits the result of a session that the watermark has just reached.
 func (s *sessionWindows[T, V]) finish(parts []Part, w Window) error {
 	if s.every > 0 && !s.isStale(parts, w) {
 		s.replaced = append(s.replaced, w)
@@ -323,13 +325,13 @@ func (s *sessionWindows[T, V]) finish(parts []Part, w Window) error {
 	return s.emit(parts, w, occasion{optional: s.every > 0 || s.lateness > 0})
 }
 
-// outlives reports whether an open session replaces a result that data time is about to make final.
+// `outlives` reports whether an open session replaces a result that data time is about to make final.
 func (s *sessionWindows[T, V]) outlives(w Window, dataTime int64) bool {
 	return s.stamps.Stamps() && !w.Fires(s.reached()) &&
 		slices.ContainsFunc(s.replaced, func(was Window) bool { return was.overlaps(w) && s.expiry(was) <= dataTime })
 }
 
-// standIn emits the result so far of an open session, so that no table is left without a row for that session.
+// standIn emits the interim result of an open session, so that no table is left without a row for that session.
 func (s *sessionWindows[T, V]) standIn(parts []Part, w Window) error {
 	if err := s.emit(parts, w, occasion{early: s.every > 0, optional: s.every > 0}); err != nil || s.every > 0 {
 		return err
@@ -356,7 +358,7 @@ func (s *sessionWindows[T, V]) over(at int64, byData bool) error {
 	return s.tidy(parts, sessions, at, byData)
 }
 
-// tidy drops the expired sessions, and sets the timers of the others.
+// `tidy` drops the expired sessions, and sets the timers of the others.
 func (s *sessionWindows[T, V]) tidy(parts []Part, sessions []Window, at int64, byData bool) error {
 	closedBy, horizon := at, min(at, s.horizon())
 	if byData {
@@ -404,8 +406,8 @@ func (s *sessionWindows[T, V]) soFar(string) error {
 	return s.Save(parts)
 }
 
-// mergeSessions merges a new session with the sessions that it overlaps or touches. Those are the sessions in the index range
-// [first, next). The given sessions must be sorted, and none may touch another.
+// mergeSessions merges a new session with the sessions that it overlaps or touches. Those sessions have indexes in [first, next).
+// The given sessions must be sorted, and none may touch another.
 func mergeSessions(sessions []Window, w Window) (joined Window, first, next int) {
 	for first < len(sessions) && sessions[first].End < w.Start {
 		first++

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 )
 
-// slicedWindows are tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
+// slicedWindows implements tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
 //
 // A new slice sets a timer for the end of its first window. Each such timer sets the timer for the end of the next window. A slice
-// whose windows are all closed waits for a timer of data time.
+// whose windows are all closed waits for a data-time timer.
 type slicedWindows[T, V any] struct {
 	*openWindows[T, V]
 	windows *Aligned
@@ -57,7 +57,7 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	return true, err
 }
 
-// partOf finds the part of the slice that begins at the given start, and adds an empty one if there is none.
+// partOf finds the part of the slice that begins at the given start, and adds an empty part if there is none.
 func (s *slicedWindows[T, V]) partOf(parts []Part, start int64) (_ []Part, i int, found bool) {
 	i, found = slices.BinarySearchFunc(parts, start, func(p Part, start int64) int { return cmp.Compare(p.Start, start) })
 	if !found {
@@ -67,7 +67,7 @@ func (s *slicedWindows[T, V]) partOf(parts []Part, start int64) (_ []Part, i int
 	return parts, i, found
 }
 
-// watch sets the next timer of a slice. The parameter last is the slice's last window.
+// `watch` sets the next timer of a slice. `last` is the slice's last window.
 func (s *slicedWindows[T, V]) watch(start int64, last Window, reached int64) error {
 	if last.GivenUp(reached, s.lateness) {
 		return s.keepUntil(s.expiry(last))
@@ -105,7 +105,7 @@ func (s *slicedWindows[T, V]) inputsChanged(at int64, _ bool) error {
 	return err
 }
 
-// fold adds a final input to its slice. It sets no timer, because the slice has had its timers since the input arrived.
+// `fold` adds a final input to its slice. It sets no timer, because the slice has had its timers since the input arrived.
 func (s *slicedWindows[T, V]) fold(in provisional.Input) error {
 	parts, err := s.Load()
 	if err != nil {
@@ -137,8 +137,8 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	return true, err
 }
 
-// The method again handles the windows that were already complete when a value arrived, but have not expired. Within their allowed
-// lateness, they emit a result immediately. After that, they are revised.
+// `again` handles the windows that were already complete when a value arrived, but have not expired. Within their allowed lateness,
+// they emit a result immediately. After that, they are revised.
 func (s *slicedWindows[T, V]) again(parts []Part, at, reached, horizon int64) (err error) {
 	s.windows.Each(at, func(w Window) bool {
 		switch {
@@ -161,7 +161,7 @@ func (s *slicedWindows[T, V]) revised(window string) error {
 	return s.replace(parts, w, occasion{})
 }
 
-// named returns the parts of the key, and the window whose start is in the name of a timer.
+// `named` returns the current key's parts, and the window whose start is encoded in the given timer name.
 func (s *slicedWindows[T, V]) named(window string) ([]Part, Window, error) {
 	start, err := strconv.ParseInt(window, 10, 64)
 	if err != nil {
@@ -172,14 +172,14 @@ func (s *slicedWindows[T, V]) named(window string) ([]Part, Window, error) {
 	return parts, w, err
 }
 
-// replace withdraws a window's earlier results, and emits its result as a revision.
+// `replace` withdraws a window's earlier results, and emits its result as a revision.
 func (s *slicedWindows[T, V]) replace(parts []Part, w Window, why occasion) error {
 	s.withdraw(w)
 	why.revision = &Revision{}
 	return s.complete(w, within(parts, w), why)
 }
 
-// The function within returns the parts that begin in a window.
+// `within` returns the parts that begin in window w.
 func within(parts []Part, w Window) []Part {
 	from := 0
 	for from < len(parts) && parts[from].Start < w.Start {
@@ -205,7 +205,7 @@ func (s *slicedWindows[T, V]) withUnstored(parts []Part) ([]Part, error) {
 	return parts, err
 }
 
-// next returns the first ms after the given time at which one of a slice's windows ends, or its last window's lateness expires.
+// `next` returns the first ms after the given time at which one of a slice's windows ends, or its last window's lateness expires.
 func (s *slicedWindows[T, V]) next(start, reached int64) int64 {
 	if w := s.windows.FirstAfter(max(start, reached+1)); w.Start <= start {
 		return w.MaxTime()

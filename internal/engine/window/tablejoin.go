@@ -9,9 +9,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// NewTableJoin returns the function of a join with the newest row of a table or, with asOf, with the row at the time of each value.
-// The function value returns the value of a row, or nil if the row deletes its key. The function merge, if not nil, combines a
-// value with the one that it replaces.
+// NewTableJoin returns the function of a table join. The join matches each value with the newest row of its key or, if asOf is set,
+// with the row as of the value's timestamp. `value` returns the value of a row, or nil if the row deletes its key. `merge`, if not
+// nil, combines a row's value with the value that it replaces.
 func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge func(former, update R) (R, error), join Pairing[L, R, OUT]) Joiner[K, L, ROW, OUT] {
 	if asOf {
 		return &tableJoinAsOf[K, L, ROW, R, OUT]{join: join, value: value, merge: merge}
@@ -70,7 +70,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 // Flags in the second byte of a provisional value that waits.
 const revisionFlag, requestedFlag = 1, 2
 
-// wait stores a value with its label.
+// `wait` stores a value with its label.
 func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L) error {
 	at, label := j.time.Timestamp(), j.op.Task.Label()
 	a, err := j.inputs.Admit(at)
@@ -126,7 +126,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) rowForValue() (*R, error) {
 	return row, err
 }
 
-// noteOrigin records the origin whose withdrawal deletes the current row. It replaces the origin of the previous row.
+// noteOrigin records the origin whose withdrawal deletes the current row. That origin replaces the origin of the previous row.
 func (j *tableJoin[K, L, ROW, R, OUT]) noteOrigin() (outdated bool, err error) {
 	s := j.op.Task.Label().GetStamp()
 	former, err := j.inputs.Between(chain.EndOfTime, chain.EndOfTime)
@@ -146,7 +146,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) noteOrigin() (outdated bool, err error) {
 	return false, err
 }
 
-// merged returns the row of a key after an update, which is nil for a deletion. It reads the former row only if it needs that.
+// `merged` returns a key's row after an update. `update` is nil for a deletion. The former row is read only if it is needed.
 func merged[R any](update *R, merge func(former, update R) (R, error), read func() (*R, error)) (*R, error) {
 	if update == nil || merge == nil {
 		return update, nil
@@ -225,7 +225,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) releaseProvisional(out *chain.Collector[O
 	return nil
 }
 
-// release joins a value that has waited.
+// `release` joins a value that has waited.
 func (j *tableJoin[K, L, ROW, R, OUT]) release(v L, at chain.OutputTime, out *chain.Collector[OUT]) error {
 	row, err := j.rowForValue()
 	if err != nil || row == nil && !j.join.LeftOuter {

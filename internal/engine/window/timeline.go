@@ -13,12 +13,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// timeline stores the values of a key individually, as entries of a map. They are ordered by timestamp, and then by number.
+// A `timeline` stores the values of a key individually, as map entries. The values are ordered by timestamp, and then by number.
 type timeline[V any] struct {
 	op     *chain.Operator
 	values *state.Map[[]byte, V]
 	buffer []byte
-	// found is the buffer of near.
+	// `found` is the buffer for the results of `near`.
 	found []timed[V]
 }
 
@@ -34,7 +34,7 @@ func (l *timeline[V]) key(at int64, n uint64) []byte {
 
 func (l *timeline[V]) put(at int64, n uint64, v V) error { return l.values.Put(l.key(at, n), v) }
 
-// add stores a window's value, which is the n-th of its slice. In strict time, n is the order of arrival instead.
+// `add` stores v as the n-th value of its slice. In strict time, n is the arrival order instead.
 func (l *timeline[V]) add(at int64, n uint64, v V) error {
 	if rt := l.op.Runtime; rt.StrictTime() {
 		n = rt.NextNumber()
@@ -44,16 +44,18 @@ func (l *timeline[V]) add(at int64, n uint64, v V) error {
 
 func (l *timeline[V]) remove(at int64, n uint64) error { return l.values.Remove(l.key(at, n)) }
 
-// flagged is a bit in the numbers of values. In a plain table join it marks a revision, and in an as-of join a value that has been joined.
+// `flagged` is a bit in a value's number. In a plain table join, the bit marks a revision. In an as-of join, it marks a value that
+// has been joined.
 const flagged = 1 << 63
 
-// append stores a value after the others of its time, and returns its number. flag is 0 or flagged.
+// `append` stores a value after the other values with the same timestamp, and returns the value's number. `flag` is 0 or `flagged`.
 func (l *timeline[V]) append(at int64, flag uint64, v V) (n uint64, err error) {
 	n, _, err = l.appendAfter(at, flag, v)
 	return n, err
 }
 
-// appendAfter is like append, and also returns the time of the value before the new one, or BeginOfTime if there is no such value.
+// appendAfter is like `append`, and also returns the time of the value before the new one, or BeginOfTime if there is no such
+// value.
 func (l *timeline[V]) appendAfter(at int64, flag uint64, v V) (n uint64, before int64, err error) {
 	before, last, err := l.before(at, math.MaxUint64)
 	if err != nil {
@@ -74,7 +76,8 @@ func (l *timeline[V]) appendAfter(at int64, flag uint64, v V) (n uint64, before 
 	return n | flag, before, l.put(at, n|flag, v)
 }
 
-// before returns the time and the number of the last value before the given ones. The time is BeginOfTime if there is no such value.
+// `before` returns the timestamp and the number of the last value that precedes (at, n). The timestamp is BeginOfTime if there is
+// no such value.
 func (l *timeline[V]) before(at int64, n uint64) (int64, uint64, error) {
 	_, c, err := l.seek(at, n)
 	previous := c.Previous()
@@ -84,8 +87,8 @@ func (l *timeline[V]) before(at int64, n uint64) (int64, uint64, error) {
 	return l.parse(previous.Key())
 }
 
-// seek returns the position of the first value from a time and a number on. All values of the current key are fetched once and kept in
-// order, so a record pays only for the values that it reads.
+// `seek` returns the position of the first value at or after the given timestamp and number. All values of the current key are
+// fetched once and kept in order, so a record pays only for the values that it reads.
 func (l *timeline[V]) seek(at int64, n uint64) (workingcopy.Entry, workingcopy.Cursor, error) {
 	e, err := l.values.Whole()
 	if err != nil || e.MapLen() == 0 {
@@ -101,19 +104,19 @@ func (l *timeline[V]) parse(place []byte) (at int64, n uint64, err error) {
 	return int64(binary.BigEndian.Uint64(place) ^ 1<<63), binary.BigEndian.Uint64(place[NumberBytes:]), nil
 }
 
-// timed is a value of a timeline.
+// `timed` is a value of a timeline, with its timestamp and number.
 type timed[V any] struct {
 	at int64
 	n  uint64
 	v  V
 }
 
-// between returns the values from one time to another, both included.
+// `between` returns the values with timestamps between `from` and `to`, inclusive.
 func (l *timeline[V]) between(from, to int64) ([]timed[V], error) {
 	return l.appendBetween(nil, from, to)
 }
 
-// near is like between, but its result is valid only until the next call.
+// `near` is like `between`, but its result is valid only until the next call.
 func (l *timeline[V]) near(from, to int64) (_ []timed[V], err error) {
 	const mostKept = 1024
 	if cap(l.found) > mostKept {
@@ -142,7 +145,7 @@ func (l *timeline[V]) appendBetween(found []timed[V], from, to int64) ([]timed[V
 	return found, nil
 }
 
-// list returns the values that add has stored for a window, together with the provisional values.
+// `list` returns the values that `add` has stored for a window, together with the provisional values.
 func (l *timeline[V]) list(from, to int64, inputs []provisional.Input) (values []V, err error) {
 	found, err := l.between(from, to)
 	if err != nil {
@@ -166,9 +169,9 @@ func (l *timeline[V]) list(from, to int64, inputs []provisional.Input) (values [
 	return values, nil
 }
 
-// each calls the function visit with the time and the number of the values from one time to another, without decoding them.
+// `each` calls `visit` with the timestamp and the number of each value between `from` and `to`. It does not decode the values.
 func (l *timeline[V]) each(from, to int64, visit func(at int64, n uint64) error) error {
-	places, err := l.places(from, to) // visit may change the values
+	places, err := l.places(from, to) // `visit` may change the values
 	if err != nil {
 		return err
 	}
@@ -180,13 +183,13 @@ func (l *timeline[V]) each(from, to int64, visit func(at int64, n uint64) error)
 	return nil
 }
 
-// place identifies a value of a timeline.
+// A `place` identifies a value of a timeline.
 type place struct {
 	at int64
 	n  uint64
 }
 
-// places returns the places of the values from one time to another, both included.
+// `places` returns the places of the values with timestamps between `from` and `to`, inclusive.
 func (l *timeline[V]) places(from, to int64) (places []place, err error) {
 	_, c, err := l.seek(from, 0)
 	if err != nil {
@@ -202,13 +205,13 @@ func (l *timeline[V]) places(from, to int64) (places []place, err error) {
 	return places, nil
 }
 
-// has reports whether there is a value from one time to another.
+// `has` reports whether any value has a timestamp between `from` and `to`.
 func (l *timeline[V]) has(from, to int64) (bool, error) {
 	at, found, err := l.first(from)
 	return found && at <= to, err
 }
 
-// The method first returns the earliest timestamp, at or after the given time, that has a value.
+// `first` returns the earliest timestamp, at or after the given time, that has a value.
 func (l *timeline[V]) first(from int64) (at int64, found bool, err error) {
 	_, c, err := l.seek(from, 0)
 	if err != nil || !c.Valid() {
@@ -218,13 +221,13 @@ func (l *timeline[V]) first(from int64) (at int64, found bool, err error) {
 	return at, true, err
 }
 
-// newest returns the position of the last value up to a time. It is not valid if there is no such value.
+// `newest` returns a cursor at the last value at or before the given time. The cursor is not valid if there is no such value.
 func (l *timeline[V]) newest(through int64) (workingcopy.Cursor, error) {
 	_, c, err := l.seek(through, math.MaxUint64)
 	return c.Previous(), err
 }
 
-// drop removes the values in a range of time.
+// `drop` removes the values in the given time range.
 func (l *timeline[V]) drop(from, to int64) error {
 	for {
 		e, c, err := l.seek(from, 0)
@@ -238,7 +241,7 @@ func (l *timeline[V]) drop(from, to int64) error {
 	}
 }
 
-// get returns the value at a place.
+// `get` returns the value at place p.
 func (l *timeline[V]) get(p place) (timed[V], bool, error) {
 	v, found, err := l.values.Get(l.key(p.at, p.n))
 	return timed[V]{p.at, p.n, v}, found, err

@@ -9,14 +9,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// sided is a value from either of two streams.
+// `sided` holds a value from either of two streams.
 type sided[L, R any] struct {
 	left    L
 	right   R
 	isRight bool
 }
 
-// bothSides are the values of two streams.
+// bothSides holds the values of two streams.
 type bothSides[L, R any] struct {
 	left  []L
 	right []R

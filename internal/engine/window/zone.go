@@ -11,7 +11,7 @@ const day = int64(24 * time.Hour / time.Millisecond)
 // overflow.
 const beyondClocks = 1 << 62
 
-// LoadZone returns the zone with a name of the IANA database, or a fixed one such as UTC+08:00.
+// LoadZone returns the time zone with the given IANA name, or a fixed zone such as UTC+08:00.
 func LoadZone(name string) (*time.Location, error) {
 	if offset, isFixed := strings.CutPrefix(name, "UTC"); isFixed {
 		if at, err := time.Parse("-07:00", offset); err == nil {
@@ -22,9 +22,9 @@ func LoadZone(name string) (*time.Location, error) {
 	return time.LoadLocation(name)
 }
 
-// local returns the slice that contains t if slices follow the local time of a zone. A slice begins when the local clock first
-// shows its start, or skips over it. If the UTC offset changes by whole slices, the slices continue as if it had not changed, so
-// the hour that occurs twice has two windows.
+// `local` returns the slice that contains t if slices follow the local time of a zone. A slice begins when the local clock first
+// shows the slice's start, or skips over that start. If the UTC offset changes by whole slices, the slices continue as if it had
+// not changed, so the hour that occurs twice has two windows.
 func (a *Aligned) local(t int64) Window {
 	if a.step < day && a.even(t) {
 		start := floor(t+a.utcOffset(t), a.step, a.offset) - a.utcOffset(t)
@@ -41,7 +41,7 @@ func (a *Aligned) local(t int64) Window {
 	return Window{a.shows(shown), end}
 }
 
-// even reports whether the UTC offset around t is constant, or changes by whole slices.
+// `even` reports whether the UTC offset around t is constant, or changes by whole slices.
 func (a *Aligned) even(t int64) bool {
 	at := a.utcOffset(t)
 	return (a.utcOffset(t-a.step-day)-at)%a.step == 0 && (a.utcOffset(t+a.step+day)-at)%a.step == 0
@@ -53,7 +53,7 @@ func (a *Aligned) utcOffset(t int64) int64 {
 	return int64(seconds) * 1000
 }
 
-// shows returns the first instant at which the local clock shows the given time or a later one.
+// `shows` returns the first instant at which the local clock shows the given time or a later one.
 func (a *Aligned) shows(clock int64) int64 {
 	before, after := a.utcOffset(clock-day), a.utcOffset(clock+day)
 	old, current := clock-before, clock-after

@@ -6,17 +6,18 @@ import (
 	"slices"
 )
 
-// cell is one entry of a map. Its bytes never change, so the content of a map and its pending change share them.
+// A `cell` is one entry of a map. Its bytes never change, so the content of a map and its pending change can share those bytes.
 type cell struct {
-	// prefix holds the first eight bytes of the key, which decide most comparisons without a look at data.
+	// `prefix` holds the first eight bytes of the key. They decide most comparisons without reading `data`.
 	prefix uint64
-	// data holds the key, followed by the value.
+	// `data` holds the key, followed by the value.
 	data   []byte
 	timeMs int64
 	keyLen uint32
-	// absent marks a key that a change removes, or that a divided map is known to lack.
+	// `absent` marks a key that a change removes, or that a divided map is known to lack.
 	absent bool
-	// unsent marks a key in a change that the host has never had. If such a key is removed again, the host need not hear of it.
+	// `unsent` marks a key in a change if the host has never stored that key. If such a key is removed again, the host need not be
+	// informed.
 	unsent bool
 }
 
@@ -35,19 +36,19 @@ func absentCell(key string) cell {
 func (c *cell) key() []byte   { return c.data[:c.keyLen:c.keyLen] }
 func (c *cell) value() []byte { return c.data[c.keyLen:] }
 
-// at returns a copy of the cell with another time of its last change.
+// `at` returns a copy of the cell whose last-change time is timeMs.
 func (c *cell) at(timeMs int64) cell {
 	changed := *c
 	changed.timeMs = timeMs
 	return changed
 }
 
-// removal returns the cell that removes the key of c.
+// `removal` returns the cell that removes the key of c.
 func (c *cell) removal() cell {
 	return cell{prefix: c.prefix, data: c.key(), keyLen: c.keyLen, absent: true}
 }
 
-// anyKey is the key of a map entry, in either form. Neither is copied for a search.
+// anyKey is the key of a map entry, as a string or as bytes. A search copies neither form.
 type anyKey interface{ string | []byte }
 
 func prefixOf[K anyKey](key K) uint64 {
@@ -56,17 +57,17 @@ func prefixOf[K anyKey](key K) uint64 {
 	return binary.BigEndian.Uint64(first[:])
 }
 
-// cells holds cells in the order of their keys, in short sorted chunks. Finding, adding or removing a cell takes logarithmic time, and a
-// range is read without sorting. A nil *cells is empty.
+// `cells` holds the cells of a map in key order, in short sorted chunks. Finding, adding or removing a cell takes logarithmic time,
+// and a range is read without sorting. A nil *cells is empty.
 type cells struct {
-	// chunks has no empty chunk.
+	// `chunks` never contains an empty chunk.
 	chunks [][]cell
 	count  int
-	// room saves an allocation for a map with a single chunk.
+	// `room` saves an allocation for a map with a single chunk.
 	room [1][]cell
 }
 
-// chunkCells is the most cells in a chunk, and firstCells is the capacity of a new map.
+// chunkCells is the maximum number of cells in a chunk, and firstCells is the capacity of a new map.
 const chunkCells, firstCells = 64, 2
 
 // Cursor is a position in a map. It is valid until the map changes.
@@ -94,7 +95,7 @@ func (c Cursor) Next() Cursor {
 	return Cursor{c.of, c.chunk + 1, 0}
 }
 
-// Previous returns the position before a cursor, which may be after the last entry.
+// Previous returns the position before c. c may point past the last entry.
 func (c Cursor) Previous() Cursor {
 	switch {
 	case c.index > 0:
@@ -112,7 +113,7 @@ func (m *cells) len() int {
 	return m.count
 }
 
-// all yields the cells in order. They must not be added or removed meanwhile.
+// `all` yields the cells in order. No cell may be added or removed during the iteration.
 func (m *cells) all() iter.Seq[*cell] {
 	return func(yield func(*cell) bool) {
 		for c := (Cursor{of: m}); c.Valid(); c = c.Next() {
@@ -130,7 +131,7 @@ func isBefore[K anyKey](c *cell, prefix uint64, key K) bool {
 	return string(c.key()) < string(key)
 }
 
-// seek returns the position of the first cell whose key is not before key, and reports whether that cell has the key.
+// `seek` returns the position of the first cell whose key is not less than `key`, and reports whether that cell's key equals `key`.
 func seek[K anyKey](m *cells, key K) (at Cursor, found bool) {
 	if m == nil {
 		return Cursor{}, false
@@ -162,7 +163,7 @@ func seek[K anyKey](m *cells, key K) (at Cursor, found bool) {
 	return at, c.prefix == prefix && string(c.key()) == string(key)
 }
 
-// get returns the cell of a key, or nil. The pointer is valid until a cell is added or removed.
+// `get` returns the cell with the given key, or nil. The pointer is valid until a cell is added or removed.
 func (m *cells) get(key string) *cell {
 	if at, found := seek(m, key); found {
 		return at.cell()
@@ -170,7 +171,7 @@ func (m *cells) get(key string) *cell {
 	return nil
 }
 
-// insert adds a cell at the position that seek has returned for its key.
+// `insert` adds a cell at the position that `seek` returned for the cell's key.
 func (m *cells) insert(at Cursor, c cell) {
 	m.count++
 	if len(m.chunks) == 0 {
@@ -188,7 +189,8 @@ func (m *cells) insert(at Cursor, c cell) {
 	m.chunks[at.chunk] = slices.Insert(m.chunks[at.chunk], at.index, c)
 }
 
-// split divides the chunk of a position, and returns the same position afterwards. Keys that are added in order leave full chunks behind.
+// `split` divides the chunk that contains the cursor, and returns a cursor for the same position after the split. Adding keys in
+// order leaves full chunks behind.
 func (m *cells) split(at Cursor) Cursor {
 	chunk := m.chunks[at.chunk]
 	keep := len(chunk) / 2
@@ -206,7 +208,7 @@ func (m *cells) split(at Cursor) Cursor {
 	return Cursor{m, at.chunk + 1, at.index - keep}
 }
 
-// remove removes the cell at a position. Removing the first cell of a map moves no other.
+// `remove` removes the cell at the cursor. Removing the first cell of a map moves no other cell.
 func (m *cells) remove(at Cursor) {
 	m.count--
 	chunk := m.chunks[at.chunk]
@@ -226,7 +228,7 @@ func (m *cells) remove(at Cursor) {
 	}
 }
 
-// set adds a cell, or replaces the cell with its key. It returns the replaced cell.
+// `set` adds a cell, or replaces the cell that has the same key. It returns the replaced cell.
 func (m *cells) set(c cell) (old cell, replaced bool) {
 	at, found := seek(m, c.key())
 	if !found {

@@ -6,16 +6,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// change holds the modifications of a key, as operations for a flush. They are coalesced into one operation, or at most two for a
-// map.
+// A `change` holds the modifications of a key, as operations for a flush. They are coalesced into one operation, or at most two for
+// a map.
 type change struct {
 	// op is 0 if nothing has changed. For a map, it is OpPut if the previous content was cleared, and otherwise OpMapPut.
 	op statevalue.Op
-	// operand is the operand of op. Maps do not use it.
+	// `operand` is the operand of `op`. Maps do not use it.
 	operand []byte
-	// cells holds the entries that were put into a map, and an absent cell for each removed key.
+	// `cells` holds the entries that were put into a map, and an absent cell for each removed key.
 	cells *cells
-	// bytes is the total size of cells.
+	// `bytes` is the total size of `cells`.
 	bytes int
 }
 
@@ -27,7 +27,7 @@ const removedBytes = 32 << 10
 
 func (c *change) size() int { return len(c.operand) + c.bytes }
 
-// add adds an operation on a value or a list: PUT, DELETE or Rules.Op. The operations of one frame are applied with the same
+// `add` adds an operation on a value or a list: PUT, DELETE or Rules.Op. The operations of one frame are applied with the same
 // timestamp, so they can be coalesced even with a TTL.
 func (c *change) add(s statevalue.State, op statevalue.Op, operand []byte) {
 	switch {
@@ -46,8 +46,8 @@ func (c *change) add(s statevalue.State, op statevalue.Op, operand []byte) {
 	}
 }
 
-// put adds an entry of a map, or the removal of a key if the cell is absent. The cell's flag unsent counts only for a key that is new to the
-// change.
+// `put` adds a map entry to the change. An absent cell adds the removal of its key. The cell's `unsent` flag counts only for a key
+// that is new to the change.
 func (c *change) put(entry cell) {
 	if c.op == 0 {
 		c.op = statevalue.OpMapPut
@@ -71,7 +71,7 @@ func (c *change) put(entry cell) {
 	*old = entry
 }
 
-// forget takes a cell out of the change. A change that only added cells, and has none left, is no change.
+// `forget` removes a cell from the change. A change that only added cells becomes empty when its last cell is removed.
 func (c *change) forget(at Cursor) {
 	c.bytes -= len(at.cell().data) + cellBytes
 	c.cells.remove(at)
@@ -80,13 +80,13 @@ func (c *change) forget(at Cursor) {
 	}
 }
 
-// clear removes the whole map.
+// `clear` removes the whole map.
 func (c *change) clear() { *c = change{op: statevalue.OpPut} }
 
-// replaces reports whether the change discards the previous value completely.
+// `replaces` reports whether the change discards the previous value completely.
 func (c *change) replaces() bool { return c.op == statevalue.OpPut || c.op == statevalue.OpDelete }
 
-// follow merges a later change into c.
+// `follow` merges a later change into c.
 func (c *change) follow(s statevalue.State, next *change) {
 	switch {
 	case next.op == 0:
@@ -104,7 +104,7 @@ func (c *change) follow(s statevalue.State, next *change) {
 // operandBytes is the approximate size limit of an operand. Larger changes are split into several operations.
 const operandBytes = 64 << 10
 
-// next encodes the next operation of the change for a frame.
+// `next` encodes the next operation of the change for a frame.
 func (c *change) next(kind statevalue.Kind) (op statevalue.Op, operand []byte) {
 	switch {
 	case kind == statevalue.List:
@@ -134,7 +134,8 @@ func (c *change) next(kind statevalue.Kind) (op statevalue.Op, operand []byte) {
 	return c.op, operand
 }
 
-// firstCells yields as many cells as fit into one operation. A large cell goes alone, because it may be as long as an operand can be.
+// firstCells yields as many cells as fit into one operation. A large cell is sent alone, because it may be as long as an operand
+// can be.
 func (c *change) firstCells() iter.Seq[*cell] {
 	return func(yield func(*cell) bool) {
 		bytes := 0
@@ -164,7 +165,7 @@ func firstElements(list []byte) []byte {
 	return list[:n]
 }
 
-// taken removes the operation that the method next has returned, and reports whether the change is now empty.
+// `taken` removes the operation that the method `next` has returned, and reports whether the change is now empty.
 func (c *change) taken(kind statevalue.Kind, op statevalue.Op, operand []byte) bool {
 	switch {
 	case kind == statevalue.List && len(operand) < len(c.operand):

@@ -12,12 +12,12 @@ func (e Entry) Loading() bool { return e.loading }
 // Key returns the encoded key.
 func (e Entry) Key() string { return string(e.keyBytes()) }
 
-// Is reports whether the entry belongs to a key. It may be called after Evict, too.
+// Is reports whether the entry belongs to the given key. It may be called after Evict, too.
 func (e Entry) Is(group uint32, key []byte) bool {
 	return e.live && e.group == group && string(e.keyBytes()) == string(key)
 }
 
-// keyBytes returns the key in place.
+// keyBytes returns the key without copying it.
 func (e Entry) keyBytes() []byte {
 	if e.keyLen != beyond {
 		return e.key[:e.keyLen]
@@ -27,7 +27,7 @@ func (e Entry) keyBytes() []byte {
 
 func (e Entry) keySize() int { return len(e.keyBytes()) }
 
-// Value returns the current value. The result found is false if there is none. The value must not be modified, and is valid until
+// Value returns the current value. The result `found` is false if there is none. The value must not be modified, and is valid until
 // the entry's next change.
 func (e Entry) Value() (value []byte, found bool) { return e.valueBytes(), e.found }
 
@@ -42,7 +42,7 @@ func (e Entry) valueBytes() []byte {
 	return o.value
 }
 
-// detail returns the entry's detail, or nil if the table has no rules.
+// `detail` returns the entry's detail, or nil if the table has no rules.
 func (e Entry) detail() *detail {
 	if e.overflow == 0 || e.table.rules == nil {
 		return nil
@@ -50,7 +50,7 @@ func (e Entry) detail() *detail {
 	return e.table.overflows.at(e.overflow).detail
 }
 
-// spill returns the entry's overflow.
+// `spill` returns the entry's overflow.
 func (e Entry) spill() *overflow {
 	if e.overflow == 0 {
 		e.overflow = e.table.overflows.take()
@@ -99,7 +99,7 @@ func (e Entry) change(value []byte, found bool) {
 	e.used = true
 }
 
-// cost returns how much the newest change contributes to Store.unflushed, if that change is not in a frame yet.
+// `cost` returns how much the newest change contributes to Store.unflushed, if that change is not in a frame yet.
 func (e Entry) cost() int {
 	if d := e.detail(); d != nil {
 		return d.cost
@@ -107,7 +107,7 @@ func (e Entry) cost() int {
 	return e.keySize() + len(e.valueBytes())
 }
 
-// store sets the value without recording a change.
+// `store` sets the value without recording a change.
 func (e Entry) store(value []byte, found bool) {
 	e.found = found
 	if len(value) <= inlineValue {
@@ -151,5 +151,5 @@ func (e Entry) takeOld() {
 	e.aside = 0
 }
 
-// unflushed reports whether the entry has a change that is not in a frame yet, and so exists only here (rule 5.5).
+// `unflushed` reports whether the entry has a change that is not in a frame yet, and so exists only here (rule 5.5).
 func unflushed(c *line) bool { return c.gen != 0 || c.aside != 0 }

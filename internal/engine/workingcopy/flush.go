@@ -67,7 +67,7 @@ func (s *Store) EndSeal() { s.sealedGen = 0 }
 // Dirty reports whether any change is not yet in a frame.
 func (s *Store) Dirty() bool { return s.pendingCount > 0 }
 
-// Pending returns about how many changes are not yet in a frame; some may be counted twice.
+// Pending returns the approximate number of changes that are not yet in a frame; some may be counted twice.
 func (s *Store) Pending() int { return s.pendingCount }
 
 // Frame is the content of one flush.
@@ -82,8 +82,9 @@ type Frame struct {
 // opOverheadBytes is the overhead of an operation in a flush, in addition to its key and value (docs/protocol.md, section 10).
 const opOverheadBytes = 6
 
-// NextFrame takes at least one change and at most maxBytes of them, overhead included, as the frame with number seq. It returns nil if there
-// is no change to take. While a seal is unfinished it takes only sealed changes.
+// NextFrame builds the frame with number seq from unflushed changes. The frame holds at least one change, and otherwise at most
+// maxBytes, including overhead. NextFrame returns nil if there is no change to take. While a seal is unfinished, it takes only
+// sealed changes.
 func (s *Store) NextFrame(seq uint64, maxBytes int) *Frame {
 	f := frameBuilder{store: s, seq: seq, maxBytes: maxBytes}
 	for _, t := range s.tables {
@@ -136,8 +137,8 @@ type sectionKey struct {
 	id, group uint32
 }
 
-// take adds the entry's change to the frame, and returns false if the frame is full. If an entry is listed twice, it adds nothing
-// the second time.
+// `take` adds the entry's change to the frame, and returns false if the frame is full. If an entry is listed twice, `take` adds
+// nothing the second time.
 func (f *frameBuilder) take(e Entry) bool {
 	s := f.store
 	newest := s.sealedGen == 0 || e.gen <= s.sealedGen
@@ -200,8 +201,8 @@ func (f *frameBuilder) takePieces(e Entry, value []byte) bool {
 	return true
 }
 
-// takeChange is like take, for an entry with a detail. The entry's operations may be split over two consecutive frames. Nothing is
-// sent while a Get for the entry is pending, because the answer might or might not include the change.
+// takeChange is like `take`, for an entry with a detail. The entry's operations may be split over two consecutive frames. Nothing
+// is sent while a Get for the entry is pending, because the answer might or might not include the change.
 func (f *frameBuilder) takeChange(e Entry, newest bool) bool {
 	if e.loading {
 		return false

@@ -9,8 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ErrMalformed means that an answer does not fit its question, which is a bug
-// of the host or of this client.
+// ErrMalformed means that an answer does not match its request, which is a bug in the host or of this client.
 var ErrMalformed = errors.New("malformed answer")
 
 // Request is one Get: keys, and the entries that wait for them.
@@ -19,13 +18,13 @@ type Request struct {
 	sections []*holdfastv1.KeySection
 	entries  [][]Entry
 	parts    [][]*Part // in place of entries
-	// filled counts, for each section, the keys that were answered.
+	// `filled` counts, for each section, the keys that were answered.
 	filled []int
 	done   bool
 }
 
-// NextRequest builds a request for up to maxKeys missing keys of at most maxBytes. It returns nil if no key is missing, or if none can be
-// asked for yet (see Waiting).
+// NextRequest builds a request for up to maxKeys missing keys, with a total size of at most maxBytes. It returns nil if no key is
+// missing, or if none can be asked for yet (see Waiting).
 func (s *Store) NextRequest(maxKeys, maxBytes int) *Request {
 	if !s.Waiting() {
 		return nil
@@ -139,7 +138,7 @@ func (r *Request) fillSection(sec *holdfastv1.ValueSection) error {
 	return nil
 }
 
-// load sets the value of a waiting entry. An entry that was given a value in the meantime keeps that value (rule 5.3).
+// `load` sets the value of a waiting entry. An entry that was given a value in the meantime keeps that value (rule 5.3).
 func (e Entry) load(value []byte, found byte) error {
 	if !e.loading {
 		return nil
@@ -159,5 +158,6 @@ func (e Entry) load(value []byte, found byte) error {
 	return nil
 }
 
-// inFlight reports whether the entry is in an unacknowledged frame, whose changes a host's answers need not include yet (rule 5.5).
+// inFlight reports whether the entry is in an unacknowledged frame. The host's answers need not include that frame's changes yet
+// (rule 5.5).
 func (s *Store) inFlight(c *line) bool { return c.seq > s.acked }

@@ -2,11 +2,11 @@ package workingcopy
 
 import "hash/maphash"
 
-// seed is the same for all indexes of the process; it differs from one process to the
-// next, so that nobody can choose keys that collide.
+// `seed` is the same for all indexes of the process; it differs from one process to the next, so that nobody can choose keys that
+// collide.
 var seed = maphash.MakeSeed()
 
-// index maps keys to their lines, with open addressing. Eight slots fill one CPU cache line.
+// An `index` maps keys to their lines, with open addressing. Eight slots fill one CPU cache line.
 type index struct {
 	slots []slot // a power of two of them
 	used  int
@@ -23,11 +23,12 @@ func newIndex() *index { return &index{slots: make([]slot, minIndex)} }
 
 func hashOf(key []byte) uint32 { return uint32(maphash.Bytes(seed, key)) }
 
-// begin returns the slot at which the search for a hash begins, and the method next returns the following slot.
+// `begin` returns the slot at which the search for a hash starts. `next` returns the following slot.
 func (x *index) begin(hash uint32) uint32 { return hash & uint32(len(x.slots)-1) }
 func (x *index) next(i uint32) uint32     { return (i + 1) & uint32(len(x.slots)-1) }
 
-// touch reads the slots at which the searches for hashes begin. Returning the sum keeps the compiler from removing the reads.
+// `touch` reads the slots at which the searches for the given hashes begin. Returning the sum keeps the compiler from removing the
+// reads.
 func (x *index) touch(hashes []uint32) (sum uint32) {
 	slots, mask := x.slots, uint32(len(x.slots)-1)
 	for _, h := range hashes {
@@ -36,7 +37,7 @@ func (x *index) touch(hashes []uint32) (sum uint32) {
 	return sum
 }
 
-// seek returns one plus the number of the first line with a hash, or 0 if there is none.
+// `seek` returns one plus the number of the first line with the given hash, or 0 if there is none.
 func (x *index) seek(hash uint32) uint32 {
 	for i := x.begin(hash); ; i = x.next(i) {
 		if s := x.slots[i]; s.hash == hash || s.line == 0 {
@@ -45,7 +46,7 @@ func (x *index) seek(hash uint32) uint32 {
 	}
 }
 
-// add adds a line whose key is not in the index yet.
+// `add` inserts a line whose key is not in the index yet.
 func (x *index) add(s slot) {
 	if (x.used+1)*4 > len(x.slots)*3 {
 		old := x.slots
@@ -68,7 +69,7 @@ func (x *index) place(s slot) {
 	x.slots[i] = s
 }
 
-// remove removes a line that is in the index. Later slots move up where possible, so that no search stops at the gap.
+// `remove` deletes a line that is in the index. Later slots move up where possible, so that no search stops at the gap.
 func (x *index) remove(s slot) {
 	gap := x.begin(s.hash)
 	for x.slots[gap].line != s.line {

@@ -1,19 +1,19 @@
 package workingcopy
 
-// line is a table's data for one key. It fills exactly one CPU cache line, so that a record needs a single memory access. It has no
-// pointers, so the garbage collector does not scan it.
+// A `line` holds a table's data for one key. It fills exactly one CPU cache line, so that a record needs a single memory access. It
+// has no pointers, so the garbage collector does not scan it.
 type line struct {
 	// seq is the newest frame that carries a change of this entry.
 	seq uint64
 	// gen is the generation of the newest change that is not in a frame yet, or 0 if there is none.
 	gen   uint32
 	group uint32
-	// The fields overflow and aside are indexes into the table's pools, or 0 for none.
+	// `overflow` and `aside` are indexes into the table's pools, or 0 for none.
 	overflow uint32
 	aside    uint32
 	key      [inlineKey]byte
 	value    [inlineValue]byte
-	keyLen   uint8 // the constant beyond means that the key is in the overflow
+	keyLen   uint8 // the constant `beyond` means that the key is in the overflow
 	valueLen uint8 // and the value
 	found    bool
 	loading  bool
@@ -27,15 +27,15 @@ const (
 	lineBytes              = 64
 )
 
-// overflow holds the data that does not fit into a line.
+// An `overflow` holds the data that does not fit into a line.
 type overflow struct {
 	key, value []byte
-	// detail is set if the table has rules. It then holds the value.
+	// `detail` is set if the table has rules. The detail then holds the value.
 	detail *detail
 }
 
-// An aside holds the sealed version of an entry that has changed again since the seal. That is a value or, for an entry with a
-// detail, a change.
+// An `aside` holds the sealed version of an entry that has changed again since the seal. That version is a value or, for an entry
+// with a detail, a change.
 type aside struct {
 	value  []byte
 	found  bool
@@ -44,7 +44,7 @@ type aside struct {
 }
 
 // The memory overhead of an entry, in addition to its key and value. entryOverhead covers the line, its share of the index, and its
-// place in a list of changes. The others apply to entries with an overflow or an aside.
+// place in a list of changes. The other constants apply to entries with an overflow or an aside.
 const (
 	entryOverhead    = lineBytes + 16 + 8
 	overflowOverhead = 56
@@ -54,7 +54,7 @@ const (
 // slabLines is how many lines are allocated at a time. Lines never move.
 const slabLines = 256
 
-// lines holds the lines of a table, by number.
+// `lines` holds the lines of a table, by number.
 type lines struct {
 	slabs []*[slabLines]line
 	made  int
@@ -63,7 +63,7 @@ type lines struct {
 
 func (c *lines) at(n uint32) *line { return &c.slabs[n/slabLines][n%slabLines] }
 
-// take returns an empty line.
+// `take` returns an empty line.
 func (c *lines) take() uint32 {
 	if n := len(c.free); n > 0 {
 		n := c.free[n-1]
@@ -82,8 +82,8 @@ func (c *lines) give(n uint32) {
 	c.free = append(c.free, n)
 }
 
-// pool holds objects by number, starting at 1. A freed object is reused without being cleared. A pointer into the pool is valid
-// until the next take.
+// A `pool` holds objects by number, starting at 1. A freed object is reused without being cleared. A pointer into the pool is valid
+// until the next call to `take`.
 type pool[T any] struct {
 	all  []T
 	free []uint32

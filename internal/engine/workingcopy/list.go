@@ -6,11 +6,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// doubledBytes is the size up to which the capacity of a list doubles. The built-in append alone would copy a growing list about
+// doubledBytes is the size up to which the capacity of a list doubles. The built-in `append` alone would copy a growing list about
 // five times.
 const doubledBytes = 128 << 10
 
-// applyToList applies an operation to a known list without a TTL, and records it in c.
+// applyToList applies an operation to a known list without a TTL, and records the operation in c.
 //
 // The elements that the host lacks are always the end of the list, so the change refers to them instead of keeping a copy. That is safe
 // because the bytes of such a list are never overwritten: PUT and DELETE start with new memory.
@@ -35,7 +35,7 @@ func (e Entry) applyToList(c *change, op statevalue.Op, operand []byte) {
 	case len(c.operand) > 0:
 		c.op = statevalue.OpAppend
 	default:
-		c.op = 0 // the host need not hear of elements that were added and then cleared
+		c.op = 0 // the host need not receive elements that were added and then cleared
 	}
 }
 

@@ -43,7 +43,7 @@ func (e Entry) cellSize(dataBytes int) int {
 // CellBytes returns the size of a key and its value as an entry of the map.
 func (e Entry) CellBytes(key string, value []byte) int { return e.cellSize(len(key) + len(value)) }
 
-// setCell adds a cell to the content of a known or divided map, and reports whether its key is new there.
+// setCell adds a cell to the content of a known or divided map, and reports whether the cell's key is new to the map.
 func (e Entry) setCell(c cell) (added bool) {
 	d := e.detail()
 	if d.cells == nil {
@@ -70,7 +70,7 @@ func (d *detail) noCells() {
 	d.size = 0
 }
 
-// MapKnows reports whether MapGet can answer for a key, because the map is known or this process has changed that key.
+// MapKnows reports whether MapGet can answer for a key, either because the map is known or this process has changed that key.
 func (e Entry) MapKnows(key string) bool {
 	d := e.detail()
 	switch {
@@ -104,8 +104,8 @@ func (e Entry) mapChange(key string) (value []byte, found, ok bool) {
 	return nil, false, false
 }
 
-// MapGet returns the value of a map's key, for which MapKnows must be true. The caller must not change it. Expired entries are removed, and a
-// read may refresh the TTL.
+// MapGet returns the value of a map key. MapKnows must be true for that key. The caller must not modify the value. Expired entries
+// are removed, and a read may refresh the TTL.
 func (e Entry) MapGet(key string) (value []byte, found bool) {
 	if !e.Known() {
 		value, found, _ = e.mapChange(key)
@@ -127,7 +127,7 @@ func (e Entry) MapGet(key string) (value []byte, found bool) {
 	return value, true
 }
 
-// beginKey is like begin, for a change to one key of a map.
+// beginKey is like `begin`, for a change to one key of a map.
 func (e Entry) beginKey(key []byte) *change {
 	c := e.begin()
 	if j := e.table.store.journal; j != nil {
@@ -180,7 +180,7 @@ func (e Entry) MapRemove(key string) {
 	e.settle()
 }
 
-// MapRemoveAt removes the entry at a cursor of MapSeek.
+// MapRemoveAt removes the entry at a cursor returned by MapSeek.
 func (e Entry) MapRemoveAt(at Cursor) {
 	removal := at.cell().removal()
 	e.beginKey(removal.key()).put(removal)
@@ -205,7 +205,7 @@ func (e Entry) MapClear() {
 	e.settle()
 }
 
-// MapKeys returns the keys of a known map that MapGet finds, in the order of their bytes.
+// MapKeys returns, in byte order, the keys of a known map for which MapGet finds a value.
 func (e Entry) MapKeys() []string {
 	r, ttl := e.table.rules, e.table.ttl()
 	keys := make([]string, 0, e.MapLen())
@@ -217,7 +217,8 @@ func (e Entry) MapKeys() []string {
 	return keys
 }
 
-// MapSeek returns the position of the first entry whose key is not before key. The map must have no TTL, and must be known and not divided.
+// MapSeek returns the position of the first entry whose key is not less than `key`. The map must have no TTL, and must be known and
+// not divided.
 func (e Entry) MapSeek(key []byte) Cursor {
 	at, _ := seek(e.detail().cells, key)
 	return at
@@ -226,7 +227,8 @@ func (e Entry) MapSeek(key []byte) Cursor {
 // MapLen returns the number of entries of a known map that is not divided, including expired entries.
 func (e Entry) MapLen() int { return e.detail().cells.len() }
 
-// MapWhole replaces a divided map without a TTL by its whole content, which includes this process's changes. From then on the map is known.
+// MapWhole replaces a divided map without a TTL with the map's whole content, which includes this process's changes. From then on
+// the map is known.
 func (e Entry) MapWhole(entries []statevalue.Entry) {
 	d := e.detail()
 	d.known, d.divided = true, false
@@ -238,8 +240,8 @@ func (e Entry) MapWhole(entries []statevalue.Entry) {
 	e.settle()
 }
 
-// simplify rewrites the pending change of a known map as a replacement, if the change has all entries of the map. The host then need not
-// read the former value, or hear of each removed key.
+// `simplify` rewrites the pending change of a known map as a replacement, if the change contains all entries of the map. The host
+// then need not read the former value, or receive each removed key.
 func (e Entry) simplify() {
 	d := e.detail()
 	c := &d.pending

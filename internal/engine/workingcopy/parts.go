@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A list or map that has outgrown one value is divided (docs/protocol.md, 5.13). The host then reports that instead of sending the
-// value. The entry holds the pending operations and, for a map, the cells that were read or changed.
+// A list or map that has outgrown one value is divided (docs/protocol.md, 5.13). The host then reports that the value is divided
+// instead of sending it. The entry holds the pending operations and, for a map, the cells that were read or changed.
 
 // Part is a part of a divided list or map that the next Get asks for.
 type Part struct {
@@ -18,13 +18,12 @@ type Part struct {
 	page  bool
 	value []byte
 	found bool
-	// The flag whole is set if the part belongs to a value that its entry is waiting for. The field pieces holds the earlier pieces
-	// of that value.
+	// `whole` is set if the part belongs to a value that its entry is waiting for. `pieces` holds the earlier pieces of that value.
 	whole  bool
 	pieces []byte
 }
 
-// collect assembles a value whose pieces arrive page by page.
+// `collect` assembles a value whose pieces arrive page by page.
 func (p *Part) collect() error {
 	if !p.whole {
 		return nil
@@ -42,7 +41,8 @@ func (p *Part) collect() error {
 	return nil
 }
 
-// WantCell asks for the value of a key of a divided map, unless MapKnows it. Once it is answered, Learn keeps it.
+// WantCell requests the value of a key in a divided map, unless MapKnows is true for that key. Once the answer arrives, call Learn
+// to store it.
 func (e Entry) WantCell(key string) *Part { return e.wantPart([]byte(key), false) }
 
 // WantPage asks for the page of a divided list or map that starts at the given position, or for the first page if the position is
@@ -55,7 +55,7 @@ func (e Entry) wantPart(part []byte, page bool) *Part {
 	return p
 }
 
-// Page returns the content of a page, and where the next page starts; that is nil after the last one.
+// Page returns the content of a page and the start of the next page. `next` is nil after the last page.
 func (p *Part) Page() (part, next []byte, err error) {
 	if len(p.value) < 4 {
 		return nil, nil, fmt.Errorf("%w: a page of %d bytes", ErrMalformed, len(p.value))
@@ -70,13 +70,13 @@ func (p *Part) Page() (part, next []byte, err error) {
 	return rest[n:], next, nil
 }
 
-// Divided reports whether the entry's list or map is read by parts.
+// Divided reports whether the entry's list or map is read in parts.
 func (e Entry) Divided() bool {
 	d := e.detail()
 	return d != nil && d.divided
 }
 
-// divide notes that the host stores the entry's value in parts. Local changes made in the meantime still have to be flushed.
+// `divide` records that the host stores the entry's value in parts. Local changes made in the meantime still have to be flushed.
 func (e Entry) divide(changes []*change) {
 	d := e.detail()
 	e.loading, d.divided = false, true
@@ -165,7 +165,7 @@ func (r *Request) addParts() {
 	s.parts = rest
 }
 
-// section adds a section to the request.
+// `section` adds a section to the request.
 func (r *Request) section(k sectionKey) int {
 	sec := &holdfastv1.KeySection{StateId: k.id}
 	if r.store.coPartitioned {

@@ -26,31 +26,31 @@ func (t *Table) SetRules(r Rules) {
 	t.blind = r.Blind
 }
 
-// detail is the extra data of an entry in a table with rules. Changes to such an entry are operations instead of values, so they
-// can be made before the value is known.
+// A `detail` holds the extra data of an entry in a table with rules. Changes to such an entry are operations instead of values, so
+// they can be made before the value is known.
 type detail struct {
-	// known is set if the entry holds the host's value with all local changes applied.
+	// `known` is set if the entry holds the host's value with all local changes applied.
 	known bool
 	value []byte
-	// pending holds the changes of the entry's generation that are not in a frame yet.
+	// `pending` holds the changes of the entry's generation that are not in a frame yet.
 	pending change
-	// divided is set if the host stores the value in parts.
+	// `divided` is set if the host stores the value in parts.
 	divided bool
-	// large is set if a map has ever been so large that the host may have divided it. Replacing such a map costs the host a scan.
+	// `large` is set if a map has ever been so large that the host may have divided it. Replacing such a map costs the host a scan.
 	large bool
-	// cells holds the content of a known map, or the cached entries of a divided map. size is the size of its encoding.
+	// `cells` holds the content of a known map, or the cached entries of a divided map. `size` is the size of their encoding.
 	cells *cells
 	size  int
-	// cost is the contribution of pending to Store.unflushed.
+	// `cost` is the contribution of `pending` to Store.unflushed.
 	cost int
-	// counted is the entry's contribution to Store.bytes, apart from its key and overhead.
+	// `counted` is the entry's contribution to Store.bytes, apart from its key and overhead.
 	counted int
 }
 
 // detailOverhead is the memory that a detail uses in addition to its data.
 const detailOverhead = 144
 
-// Known reports whether the entry's value can be read, as a whole or, if it is divided, by parts.
+// Known reports whether the entry's value can be read, as a whole or, if it is divided, in parts.
 func (e Entry) Known() bool {
 	if d := e.detail(); d != nil {
 		return d.known || d.divided
@@ -70,7 +70,7 @@ func (e Entry) Want() {
 // Waiting reports whether some wanted keys cannot be asked for yet. Their changes are in flight, so an answer might or might not include them.
 func (s *Store) Waiting() bool { return len(s.wants) > 0 || len(s.parts) > 0 }
 
-// SetTime sets the store's idea of the host's clock (docs/protocol.md, 5.10).
+// SetTime sets the store's estimate of the host's clock (docs/protocol.md, 5.10).
 func (s *Store) SetTime(hostMs int64) {
 	if hostMs > 0 {
 		s.hostMs, s.hostAt = hostMs, time.Now()
@@ -103,7 +103,7 @@ func (t *Table) ttl() statevalue.TTL {
 	return ttl
 }
 
-// settle updates the store's size accounting after an entry with a detail has changed.
+// `settle` updates the store's size accounting after an entry with a detail has changed.
 func (e Entry) settle() {
 	d, s := e.detail(), e.table.store
 	if e.gen != 0 {

@@ -18,7 +18,8 @@ type Store struct {
 	byID          map[uint32]*Table
 	timers        []*Timers
 	coPartitioned bool
-	// startedEmpty is set as long as no answer of the host contradicts Options.StartsEmpty. answers counts the answered keys until then.
+	// startedEmpty is set as long as no answer from the host contradicts Options.StartsEmpty. `answers` counts the answered keys
+	// until then.
 	startedEmpty bool
 	answers      int
 	maxBytes     int
@@ -29,7 +30,7 @@ type Store struct {
 	acked        uint64
 	wants        []Entry
 	parts        []*Part // wanted parts of divided lists, maps and values
-	// sent holds, for each value that is sent in pieces, the number of bytes sent so far.
+	// `sent` holds, for each value that is sent in pieces, the number of bytes sent so far.
 	sent         map[*line]int
 	hand         hand
 	pendingCount int // entries in dirty and sealed lists, some of them twice
@@ -86,22 +87,22 @@ func (s *Store) Ack(seq uint64) {
 // UnflushedBytes returns the size of the keys and values of the changes that are not in a frame yet.
 func (s *Store) UnflushedBytes() int { return s.unflushed }
 
-// Bytes returns about how much memory the copy takes.
+// Bytes returns the approximate memory usage of the working copy.
 func (s *Store) Bytes() int { return s.bytes }
 
 // SetMaxBytes changes the size above which entries are evicted.
 func (s *Store) SetMaxBytes(bytes int) { s.maxBytes = bytes }
 
-// clean reports whether the host has all changes of the entry, and no Get for it is pending (rules 5.3 and 5.5).
+// `clean` reports whether the host has all changes of the entry, and no Get for it is pending (rules 5.3 and 5.5).
 func (s *Store) clean(c *line) bool {
 	return !c.loading && !unflushed(c) && !s.inFlight(c)
 }
 
-// hand is the position of the clock eviction algorithm, which cycles over the lines of all tables.
+// `hand` is the position of the clock eviction algorithm, which cycles over the lines of all tables.
 type hand struct{ table, line int }
 
-// Evict drops clean entries that were not used recently, until the store is within its limit or nothing more can go. The caller must not hold
-// an Entry across the call.
+// Evict drops clean entries that were not used recently, until the store is within its limit or nothing more can be evicted. The
+// caller must not hold an Entry across the call.
 func (s *Store) Evict() {
 	if s.bytes <= s.maxBytes {
 		return
@@ -126,7 +127,7 @@ func (s *Store) Evict() {
 	}
 }
 
-// advance moves the clock's hand to the next line. The store must have at least one line.
+// `advance` moves the clock's hand to the next line. The store must have at least one line.
 func (s *Store) advance() (*Table, uint32) {
 	h := &s.hand
 	for h.line >= s.tables[h.table].lines.made {

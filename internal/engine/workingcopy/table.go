@@ -8,21 +8,21 @@ type Table struct {
 	id     uint32
 	lines  lines
 	groups map[uint32]*index
-	// The group used last, because a batch mostly stays in one.
+	// The most recently used key group is cached, because a batch mostly stays within one group.
 	lastGroup uint32
 	last      *index
 	overflows pool[overflow]
 	asides    pool[aside]
-	// touched keeps the compiler from removing the prefetching reads in Entries.
+	// `touched` keeps the compiler from removing the prefetching reads in Entries.
 	touched uint32
 	dirty   []*line
 	sealed  []*line
-	// rules is nil if the table holds plain values. The flag blind is set if keys are not prefetched.
+	// `rules` is nil if the table holds plain values. `blind` is set if keys are not prefetched.
 	rules *Rules
 	blind bool
 }
 
-// The method of returns the index of a key group.
+// `of` returns the index of a key group.
 func (t *Table) of(group uint32) *index {
 	if group == t.lastGroup {
 		return t.last
@@ -36,8 +36,8 @@ func (t *Table) of(group uint32) *index {
 	return x
 }
 
-// Entry returns the entry of a key. If the copy lacks the key, a loading entry is created and added to the next Get, unless the
-// table is blind. The group is 0 unless the store is co-partitioned.
+// Entry returns the entry of a key. If the working copy lacks the key, a loading entry is created and added to the next Get, unless
+// the table is blind. The group is 0 unless the store is co-partitioned.
 func (t *Table) Entry(group uint32, key []byte) Entry {
 	return t.entry(group, hashOf(key), key)
 }
@@ -45,8 +45,8 @@ func (t *Table) Entry(group uint32, key []byte) Entry {
 // warmKeys is how many keys Entries looks for at a time.
 const warmKeys = 64
 
-// Entries is like Entry for many keys, which are concatenated and end at the offsets in the list ends. The entry of key i goes to
-// found[i*stride]. The parameter groups is nil unless the store is co-partitioned.
+// Entries is like Entry for many keys, which are concatenated and end at the offsets in `ends`. The entry of key i goes to
+// found[i*stride]. `groups` is nil unless the store is co-partitioned.
 func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry, stride int) {
 	for from, begin := 0, 0; from < len(ends); {
 		to, group := min(from+warmKeys, len(ends)), uint32(0)
@@ -64,7 +64,7 @@ func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry,
 	}
 }
 
-// The method some is like Entries, for at most warmKeys keys of one group, starting at the given offset.
+// `some` is like Entries, for at most warmKeys keys of one group, starting at the given offset.
 //
 // It first touches the slots of all keys, and then the lines that they point to, so that the CPU's cache misses overlap. The loops
 // are kept as short as possible, because the CPU looks only a few hundred instructions ahead.
@@ -97,7 +97,7 @@ func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []E
 	}
 }
 
-// touch reads lines, some of which may be nil. Returning the sum keeps the compiler from removing the reads.
+// `touch` reads the given lines, some of which may be nil. Returning the sum keeps the compiler from removing the reads.
 func touch(lines []*line) (sum uint32) {
 	for _, l := range lines {
 		if l != nil {
@@ -116,7 +116,7 @@ func Warm(entries []Entry) (sum uint32) {
 	return sum
 }
 
-// WarmValues does for values stored outside their entry what Warm does for entries. Call it after Warm.
+// WarmValues is like Warm, but for values that are stored outside their entries. Call it after Warm.
 func WarmValues(entries []Entry) (sum uint32) {
 	var room [warmKeys]*overflow
 	for len(entries) > 0 {
@@ -144,7 +144,7 @@ func touchValues(apart []*overflow) (sum uint32) {
 	return sum
 }
 
-// touchChanged brings lines and their values into the processor's cache, at most warmKeys of them.
+// touchChanged loads up to warmKeys lines and their values into the processor's cache.
 func (t *Table) touchChanged(lines []*line) {
 	t.touched += touch(lines)
 	if len(t.overflows.all) == 0 {
@@ -168,7 +168,7 @@ func (t *Table) entry(group, hash uint32, key []byte) Entry {
 	return t.add(x, group, hash, key)
 }
 
-// use notes that an entry has been accessed.
+// `use` records that an entry has been accessed.
 func (e Entry) use() Entry {
 	e.used = true
 	if e.table.rules != nil && !e.table.blind {
@@ -177,7 +177,7 @@ func (e Entry) use() Entry {
 	return e
 }
 
-// find looks for a key in the index of its group.
+// `find` looks for a key in the index of its group.
 func (t *Table) find(x *index, hash uint32, key []byte) (Entry, bool) {
 	for i := x.begin(hash); ; i = x.next(i) {
 		s := x.slots[i]
@@ -193,7 +193,7 @@ func (t *Table) find(x *index, hash uint32, key []byte) (Entry, bool) {
 	}
 }
 
-// searched is the approximate number of key groups that Elsewhere searches for each key.
+// `searched` is the approximate number of key groups that Elsewhere searches for each key.
 const searched = 8
 
 // Elsewhere looks for the same key in another key group of a co-partitioned table. With many groups it checks only a sample of keys, the same
@@ -214,7 +214,7 @@ func (t *Table) Elsewhere(group uint32, key []byte) (other uint32, found bool) {
 	return 0, false
 }
 
-// add creates the entry for a key that is not in the table.
+// `add` creates the entry for a key that is not in the table.
 func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 	n := t.lines.take()
 	x.add(slot{hash, n + 1})
@@ -244,7 +244,7 @@ func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 	return e
 }
 
-// remove removes a clean entry.
+// `remove` deletes a clean entry.
 func (t *Table) remove(n uint32) {
 	e, s := Entry{t.lines.at(n), t}, t.store
 	t.groups[e.group].remove(slot{hashOf(e.keyBytes()), n + 1})

@@ -23,7 +23,7 @@ type Timer struct {
 // timerBlock is how many bytes are allocated for timers at a time.
 const timerBlock = 16 << 10
 
-// NewTimer returns a timer for a time in ms since 1970 and an encoded key.
+// NewTimer returns a timer for the given encoded key. `time` is in ms since 1970.
 func (s *Store) NewTimer(group uint32, time int64, key []byte, name string) Timer {
 	var head [timerHead]byte
 	copy(head[:], timerMagic)
@@ -63,7 +63,7 @@ func (t Timer) Key() string { return t.raw[timerHead : timerHead+t.keyLength()] 
 // Name returns the name that distinguishes timers of the same key and time.
 func (t Timer) Name() string { return t.raw[timerHead+t.keyLength():] }
 
-// compare orders timers by when they fire.
+// `compare` orders timers by when they fire.
 func (t Timer) compare(u Timer) int {
 	if c := strings.Compare(t.raw, u.raw); c != 0 {
 		return c

@@ -16,8 +16,8 @@ type timerChange struct {
 	number int // ofHost for a timer that came from the host
 	group  uint32
 	set    bool
-	// The flag void is set if the timer fired before the change was flushed. The flag repeats is set if, in a run, this change also
-	// represents older changes of the same timer.
+	// `void` is set if the timer fired before the change was flushed. `repeats` is set if, in a run, this change also represents
+	// older changes of the same timer.
 	void, repeats bool
 }
 
@@ -25,10 +25,10 @@ const ofHost = -1
 
 func (c *timerChange) timer() Timer { return Timer{c.group, c.raw} }
 
-// timerRun has changes of timers that are due, each timer once, in the order in which they fire.
+// A timerRun holds changes to due timers, in firing order. Each timer appears only once.
 type timerRun struct {
 	left []timerChange
-	// known is the number of those timers that Upcoming has already returned.
+	// `known` is the number of those timers that Upcoming has already returned.
 	known int
 }
 
@@ -98,8 +98,8 @@ func (h *timerRuns) add(run *timerRun) {
 	}
 }
 
-// pop removes the earliest timer from all runs, and returns its newest change. The result alone is true if the timer had no other
-// change.
+// `pop` removes the earliest timer from all runs, and returns its newest change. The result `alone` is true if the timer had no
+// other change.
 func (h *timerRuns) pop() (newest timerChange, alone bool) {
 	newest = h.next()
 	alone = !newest.repeats

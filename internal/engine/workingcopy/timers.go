@@ -17,27 +17,27 @@ import (
 type Timers struct {
 	store *Store
 	id    uint32
-	// Changes are numbered, and the field first is the number of changes[0]. The other fields are change numbers too: changes below
-	// `framed` are in frames, changes below `taken` are in frames or in the list outgoing, and changes below `sealed` are sealed.
+	// Changes are numbered, and `first` is the number of changes[0]. The other fields are change numbers too. Changes below
+	// `framed` are in frames. Changes below `taken` are in frames or in `outgoing`. Changes below `sealed` are sealed.
 	changes                      []timerChange
 	first, framed, taken, sealed int
 	outgoing                     []timerChange
-	// The field sent records which frames carry the changes that are already in frames.
+	// `sent` records which frames carry the changes that are already in frames.
 	sent []timersSent
 
-	// The field reached is the time up to which timers are due. After that time, hostNext is a lower bound for the host's timers
-	// that are not in the log of changes, and ownNext is a lower bound for the timers in that log.
+	// `reached` is the time up to which timers are due. After that time, hostNext is a lower bound for the host's timers that are
+	// not in the log of changes, and ownNext is a lower bound for the timers in that log.
 	reached, hostNext, ownNext int64
-	// The field runs holds the due timers. They come from the log of changes and from the field page, which is the host's last
-	// answer. The flag asks is set if the host may have more due timers.
+	// `runs` holds the due timers. They come from the log of changes and from the field `page`, which is the host's last answer.
+	// `asks` is set if the host may have more due timers.
 	runs timerRuns
 	page *timerRun
 	asks bool
-	// The field fresh holds changes for times that were already reached, and that are not in a run yet. The field least is the
-	// earliest of them.
+	// `fresh` holds changes for times that were already reached, and that are not in a run yet. `least` is the earliest of those
+	// changes.
 	fresh []timerChange
 	least Timer
-	// The field after is the last timer that was due. The host is asked only for later timers.
+	// `after` is the last timer that was due. The host is asked only for later timers.
 	after string
 }
 
@@ -47,7 +47,7 @@ type timersSent struct {
 	end int
 }
 
-// Timers adds a state of timers.
+// Timers adds a timer state to the store.
 func (s *Store) Timers(id uint32) *Timers {
 	t := &Timers{store: s, id: id, reached: math.MinInt64, hostNext: math.MinInt64, ownNext: math.MaxInt64, page: &timerRun{}}
 	s.timers = append(s.timers, t)
@@ -78,7 +78,7 @@ func (t *Timers) change(timer Timer, set bool) timerChange {
 	return c
 }
 
-// end returns the number of the next change.
+// `end` returns the number of the next change.
 func (t *Timers) end() int { return t.first + len(t.changes) }
 
 // Next returns the earliest time for which there may be a timer.
@@ -89,13 +89,13 @@ func (t *Timers) Next() int64 {
 	return min(t.hostNext, t.ownNext)
 }
 
-// Firing reports whether timers may be due which have not fired.
+// Firing reports whether there may be due timers that have not fired yet.
 func (t *Timers) Firing() bool { return len(t.runs) > 0 || len(t.fresh) > 0 || t.asks }
 
 // Reached returns the time up to which timers are due. It is math.MinInt64 at first.
 func (t *Timers) Reached() int64 { return t.reached }
 
-// Reach makes every timer up to a time due.
+// Reach marks every timer up to the given time as due.
 func (t *Timers) Reach(until int64) {
 	if until >= t.hostNext {
 		t.Ask()
@@ -103,7 +103,7 @@ func (t *Timers) Reach(until int64) {
 	t.collect(until)
 }
 
-// collect builds a run from the changes that are due.
+// `collect` builds a run from the changes that are due.
 func (t *Timers) collect(until int64) {
 	from := t.reached
 	t.reached = max(from, until)
@@ -134,7 +134,7 @@ func (t *Timers) Ask() {
 	}
 }
 
-// waits reports whether the next timer may be one that has not been fetched from the host yet.
+// `waits` reports whether the next timer may be one that has not been fetched from the host yet.
 func (t *Timers) waits() bool { return t.asks && len(t.page.left) == 0 }
 
 // Question returns the request that the host must answer before the next timer can fire, or nil.
@@ -164,7 +164,7 @@ func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
 	return nil
 }
 
-// front returns the run with the next timer. It returns nil if there is no such timer, or if the host must be asked first.
+// `front` returns the run with the next timer. It returns nil if there is no such timer, or if the host must be asked first.
 func (t *Timers) front() *timerRun {
 	if t.waits() {
 		return nil
@@ -180,8 +180,8 @@ func (t *Timers) front() *timerRun {
 	return t.runs[0]
 }
 
-// Upcoming appends up to the given number of timers that are likely to fire next. It appends none while the next timer is among those of an
-// earlier call.
+// Upcoming appends up to the given number of timers that are likely to fire next. It appends none while the next timer is among the
+// timers that an earlier call returned.
 func (t *Timers) Upcoming(dst []Timer, most int) []Timer {
 	run := t.front()
 	if run == nil || run.known > 0 {
@@ -213,7 +213,7 @@ func (t *Timers) PopDueExcept(keys map[string]struct{}) (timer Timer, ok bool) {
 		case !c.set:
 			continue
 		case alone && c.number >= max(t.taken, t.sealed):
-			t.changes[c.number-t.first].void = true // the host never hears of it
+			t.changes[c.number-t.first].void = true // the change is never sent to the host
 		default:
 			t.change(c.timer(), false)
 		}
@@ -222,7 +222,7 @@ func (t *Timers) PopDueExcept(keys map[string]struct{}) (timer Timer, ok bool) {
 	return Timer{}, false
 }
 
-// forget drops the changes that the host has acknowledged.
+// `forget` drops the changes that the host has acknowledged.
 func (t *Timers) forget() {
 	end := t.first
 	for len(t.sent) > 0 && t.sent[0].seq <= t.store.acked {
@@ -272,7 +272,7 @@ func (f *frameBuilder) takeTimers(t *Timers) bool {
 	}
 }
 
-// takeMoreTimers fills the list outgoing with the newest change of each timer, among the changes that may be flushed now. It
+// takeMoreTimers fills the list `outgoing` with the newest change of each timer, among the changes that may be flushed now. It
 // returns false if there are none.
 func (f *frameBuilder) takeMoreTimers(t *Timers) bool {
 	limit := t.end()
@@ -300,7 +300,7 @@ func (f *frameBuilder) takeMoreTimers(t *Timers) bool {
 	return true
 }
 
-// took accounts for timer changes that are in a frame, or that need not be sent.
+// `took` accounts for timer changes that are in a frame, or that need not be sent.
 func (f *frameBuilder) took(changes, bytes int) {
 	f.store.unflushed -= bytes
 	f.store.pendingCount -= changes

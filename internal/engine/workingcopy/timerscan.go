@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// TimerScan reads all timers that the host has in a state, page by page. It fires none, and ignores changes that the host lacks.
+// TimerScan reads all timers that the host stores in a state, page by page. It fires none, and ignores changes that the host lacks.
 type TimerScan struct {
 	of    *Timers
 	visit func(Timer)
@@ -14,7 +14,7 @@ type TimerScan struct {
 	done  bool
 }
 
-// Scan begins a scan that calls the function visit with each timer.
+// Scan begins a scan that calls the function `visit` with each timer.
 func (t *Timers) Scan(visit func(Timer)) *TimerScan { return &TimerScan{of: t, visit: visit} }
 
 // Done reports whether the last page has been read.

@@ -2,31 +2,30 @@ package workingcopy
 
 import "github.com/holdfast-io/holdfast/internal/statevalue"
 
-// journal records the previous state of each entry for every change since Begin, in the order of the changes.
+// A `journal` records the previous state of each entry for every change since Begin, in the order of the changes.
 type journal struct {
 	changes []before
 	timers  []timerBefore
 	bytes   []byte // the previous values, concatenated
 }
 
-// The type before describes an entry as it was before a change.
+// `before` describes an entry as it was before a change.
 type before struct {
 	entry Entry
 	found bool
-	// The field value locates the previous value in the journal's bytes, and the field operand locates the operand of the pending
-	// change.
+	// `value` locates the previous value in the journal's bytes, and `operand` locates the operand of the pending change.
 	value, operand span
-	// detail is a shallow copy of the entry's detail. It shares the bytes and maps, so changes to those have to be undone
+	// `detail` is a shallow copy of the entry's detail. It shares the bytes and maps, so changes to those have to be undone
 	// separately.
 	detail detail
-	// key is the map key that changed, if only one did. Saving just that key avoids copying a large map.
+	// `key` is the map key that changed, if only one did. Saving just that key avoids copying a large map.
 	key           []byte
 	cell, pending cell
 }
 
 type span struct{ from, to int }
 
-// Begin starts recording changes for Undo, until the next Begin. A store on which it is never called records nothing.
+// Begin starts recording changes for Undo, until the next Begin. A store on which Begin is never called records nothing.
 func (s *Store) Begin() {
 	if s.journal == nil {
 		s.journal = &journal{}
@@ -40,14 +39,14 @@ func (s *Store) Begin() {
 // Mark is a point after Begin to which UndoTo can return. The zero value is Begin itself.
 type Mark struct{ changes, timers int }
 
-// Mark returns the present point. Begin must have been called.
+// Mark returns the current point. Begin must have been called.
 func (s *Store) Mark() Mark { return Mark{len(s.journal.changes), len(s.journal.timers)} }
 
-// Undo gives every entry the value that it had at Begin.
+// Undo restores every entry to the value that it had at Begin.
 func (s *Store) Undo() { s.UndoTo(Mark{}) }
 
-// UndoTo gives every entry the value that it had at a mark. No frame may be taken between the mark and this call. An entry that was changed
-// stays dirty, so the next flush writes its value again.
+// UndoTo restores every entry to the value that it had at mark m. No frame may be taken between the mark and this call. An entry
+// that was changed stays dirty, so the next flush writes its value again.
 func (s *Store) UndoTo(m Mark) {
 	j := s.journal
 	s.journal = nil
@@ -75,7 +74,7 @@ func (j *journal) keep(b []byte) span {
 
 func (j *journal) of(s span) []byte { return j.bytes[s.from:s.to] }
 
-// note saves the value of an entry without a detail.
+// `note` saves the value of an entry without a detail.
 func (j *journal) note(e Entry) {
 	j.changes = append(j.changes, before{entry: e, found: e.found, value: j.keep(e.valueBytes())})
 }
@@ -106,7 +105,7 @@ func (j *journal) noteAll(e Entry) {
 	j.changes = append(j.changes, before{entry: e, found: e.found, detail: *e.detail()})
 }
 
-// restore undoes one change of an entry with a detail. The entry stays in the lists of changed entries.
+// `restore` undoes one change of an entry with a detail. The entry stays in the lists of changed entries.
 func (j *journal) restore(b *before) {
 	d, old := b.entry.detail(), &b.detail
 	copy(old.value, j.of(b.value))
@@ -127,7 +126,7 @@ func (j *journal) restore(b *before) {
 	b.entry.settle()
 }
 
-// putBack gives a key its former cell, or removes the key if that cell is the zero value.
+// putBack restores the former cell of a key, or removes the key if `former` is the zero value.
 func putBack(m *cells, key []byte, former cell) {
 	if former.data != nil {
 		m.set(former)
@@ -136,7 +135,7 @@ func putBack(m *cells, key []byte, former cell) {
 	}
 }
 
-// timerBefore records that a timer change was added, and the length that the list fresh had before.
+// timerBefore records that a timer change was added, and the length that the list `fresh` had before.
 type timerBefore struct {
 	timers *Timers
 	fresh  int

@@ -2,7 +2,7 @@ package workingcopy
 
 import "github.com/holdfast-io/holdfast/internal/statevalue"
 
-// A store that started empty, and has evicted no value, has every key that its host has. A new key then needs no Get.
+// A store that started empty, and has evicted no value, holds every key that its host stores. A new key then needs no Get.
 
 // probedKeys is the number of keys that the host must report as absent before the store stops asking.
 const probedKeys = 4096
@@ -10,7 +10,8 @@ const probedKeys = 4096
 // hasAllKeys reports whether a key that the store lacks is known to have no value.
 func (s *Store) hasAllKeys() bool { return s.startedEmpty && s.answers >= probedKeys }
 
-// noteAnswer takes the host's answer for an entry. A value can only stem from this attempt if the entry was changed before it was read.
+// noteAnswer records the host's answer for an entry. A value can only stem from this attempt if the entry was changed before it was
+// read.
 func (e Entry) noteAnswer(found bool) {
 	s := e.table.store
 	if s.answers < probedKeys && found && e.seq == 0 {
@@ -19,7 +20,7 @@ func (e Entry) noteAnswer(found bool) {
 	s.answers++
 }
 
-// vacant reports whether the entry is known to have no value, not even an expired one.
+// `vacant` reports whether the entry is known to have no value, not even an expired one.
 func (e Entry) vacant() bool {
 	d := e.detail()
 	switch {

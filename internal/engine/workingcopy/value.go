@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// begin returns the change to which the next operation is added. If the current change is sealed, begin moves it aside first.
+// `begin` returns the change to which the next operation is added. If the current change is sealed, `begin` moves it aside first.
 func (e Entry) begin() *change {
 	s, d := e.table.store, e.detail()
 	switch {
@@ -63,7 +63,7 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 	return nil
 }
 
-// The method over reports whether the single value of a known entry has expired.
+// `over` reports whether the single value of a known entry has expired.
 func (e Entry) over() bool {
 	t := e.table.rules.State
 	if t.Kind != statevalue.Value || t.TTLMs == 0 || !e.found {
@@ -73,7 +73,7 @@ func (e Entry) over() bool {
 	return err == nil && e.table.ttl().Expired(at)
 }
 
-// combine applies an operation to a known value.
+// `combine` applies an operation to a known value.
 func (e Entry) combine(op statevalue.Op, operand []byte) (err error) {
 	t, d := e.table, e.detail()
 	ttl := t.ttl()
@@ -165,7 +165,8 @@ func (e Entry) StoredBytes() int {
 	return len(e.valueBytes())
 }
 
-// DropExpired removes the expired elements of a known list or map, as the host does with the next operation that makes it larger.
+// DropExpired removes the expired elements of a known list or map, as the host does with the next operation that makes the list or
+// map larger.
 func (e Entry) DropExpired() {
 	d, ttl := e.detail(), e.table.ttl()
 	isMap := e.table.rules.State.Kind == statevalue.Map
@@ -192,7 +193,7 @@ func (e Entry) DropExpired() {
 // dividedAnswer is the value of ValueSection.found for a divided list or map.
 const dividedAnswer = 2
 
-// fill sets an entry to the host's value, with the later local changes applied.
+// `fill` sets an entry to the host's value, with the later local changes applied.
 func (e Entry) fill(value []byte, answer byte) error {
 	d, found := e.detail(), answer == 1
 	changes := []*change{&d.pending}

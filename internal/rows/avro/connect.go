@@ -6,11 +6,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// ConnectTypes returns the conversion of a type of Kafka Connect from its plain JSON, or nil.
+// ConnectTypes returns the function that converts the plain JSON of a Kafka Connect type, or nil if there is none.
 type ConnectTypes func(kind, name string, parameters map[string]string) rows.Normalizer
 
-// converted wraps the decoder plain. If the writer's type has a conversion in Kafka Connect, it applies that conversion to the
-// decoder's output.
+// `converted` wraps the decoder `plain`. If the writer's type has a Kafka Connect conversion, the wrapper applies that conversion
+// to the decoder's output.
 func (d *decoder) converted(w *node, plain decode) decode {
 	if d.connect == nil {
 		return plain

@@ -29,11 +29,11 @@ type decoder struct {
 	connect  ConnectTypes
 }
 
-// Decoder returns a function that converts payloads of the schema to rows. If reader is not nil, the rows follow that schema, by
-// Avro's rules of resolution. A value that cannot be resolved is a *rows.Mismatch.
+// Decoder returns a function that converts payloads of the schema to rows. If `reader` is not nil, the rows follow that schema, by
+// Avro's rules of resolution. A value that cannot be resolved causes a *rows.Mismatch.
 func (s *Schema) Decoder(reader *Schema) rows.Transcoder { return s.ConnectDecoder(reader, nil) }
 
-// ConnectDecoder is like Decoder, but also converts the types of Kafka Connect for which the parameter connect has a conversion.
+// ConnectDecoder is like Decoder, but also converts the Kafka Connect types for which `connect` returns a conversion.
 func (s *Schema) ConnectDecoder(reader *Schema, connect ConnectTypes) rows.Transcoder {
 	d := &decoder{records: map[[2]*node]*decode{}, connect: connect}
 	root, target := s.root, cmp.Or(reader, s).root
@@ -142,7 +142,7 @@ func (d *decoder) compile(w, r *node) decode {
 	return d.converted(w, d.scalar(w, r))
 }
 
-// choice returns a decoder that reads an index, and continues with the option at that index.
+// `choice` returns a decoder that reads an index, and continues with the option at that index.
 func (d *decoder) choice(options []decode) decode {
 	return func(dst []byte) ([]byte, error) {
 		if i := d.long(); uint64(i) < uint64(len(options)) {
@@ -219,7 +219,7 @@ func (d *decoder) record(w, r *node) decode {
 	return *compiled
 }
 
-// skip consumes a value that the reader has no field for. The caller drops whatever it appends.
+// `skip` returns a decoder that consumes a value that the reader has no field for. The caller drops whatever the decoder appends.
 func (d *decoder) skip(w *node) decode {
 	switch size := int64(widths[w.Type] / 8); w.Type {
 	case "int", "long":

@@ -8,10 +8,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// defaults encodes the default values of fields. A default may use the defaults of its own fields, so the work is bounded.
+// `defaults` encodes the default values of fields. A default may use the defaults of its own fields, so the work is bounded.
 type defaults struct{ steps int }
 
-// The method of returns the encoded default of field i.
+// `of` returns the encoded default of field i.
 func (d *defaults) of(record *node, i int) ([]byte, bool) {
 	if !record.Fields[i].HasDefault {
 		return nil, false
@@ -19,7 +19,7 @@ func (d *defaults) of(record *node, i int) ([]byte, bool) {
 	return d.append([]byte{}, record.children[i], record.Fields[i].Default)
 }
 
-// append appends the encoding of a value as the library has parsed it, and reports whether the value has the node's type.
+// `append` appends the encoding of a value that the Avro library has parsed, and reports whether the value is of type n.
 func (d *defaults) append(dst []byte, n *node, value any) ([]byte, bool) {
 	d.steps++
 	if d.steps > 100_000 || len(dst) > rows.MaxRecord {

@@ -57,7 +57,7 @@ func (e *encoder) compile(n *node) encode {
 	}
 }
 
-// present returns the function for values other than null.
+// `present` returns the encode function for non-null values.
 func (e *encoder) present(n *node) encode {
 	if n.isVariableDecimal() {
 		return e.variableDecimal
@@ -184,7 +184,7 @@ func (e *encoder) record(n *node) encode {
 	return *e.records[n]
 }
 
-// block writes an array or a map as one block.
+// `block` returns an encode function that writes an array or a map as one block.
 func block(scan func([]byte) rows.Scanner, item encode) encode {
 	return func(dst []byte, v rows.Value) (_ []byte, err error) {
 		s, start, count := scan(v), len(dst), 0

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// ParseWriters parses a schema with which messages were written. Registries accept invalid defaults, which no reader needs, and Avro says to
+// ParseWriters parses a writer's schema leniently. Registries accept invalid defaults, which no reader needs, and Avro says to
 // ignore an invalid logical type.
 func ParseWriters(s rows.SchemaText) (*Schema, error) {
 	schema, err := Parse(s)
@@ -26,7 +26,7 @@ func ParseWriters(s rows.SchemaText) (*Schema, error) {
 	return nil, err
 }
 
-// lenient returns a schema without defaults and invalid decimals. Text that is not JSON stays as it is.
+// `lenient` returns the schema with its defaults and invalid decimals removed. Text that is not JSON stays as it is.
 func lenient(text string) string {
 	var schema any
 	if json.NewDecoder(strings.NewReader(text)).Decode(&schema) != nil {

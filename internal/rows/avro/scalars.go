@@ -10,7 +10,8 @@ import (
 
 var widths = map[string]int{"int": 32, "long": 64, "float": 32, "double": 64}
 
-// scalar decodes by the writer's logical type, which says what the bytes mean, or else by the reader's.
+// `scalar` returns a decoder for the writer's logical type, which says what the bytes mean. If the writer has none, the reader's
+// logical type is used.
 func (d *decoder) scalar(w, r *node) decode {
 	switch w.Type {
 	case "null":
@@ -137,7 +138,7 @@ func (e *encoder) scalar(n *node) encode {
 	}
 }
 
-// content returns the bytes of a string, bytes or fixed.
+// `content` returns the raw bytes of a value whose Avro type is string, bytes or fixed.
 func (e *encoder) content(n *node, v rows.Value) ([]byte, error) {
 	switch {
 	case n.Type == "string" && n.LogicalType == "uuid":

@@ -126,7 +126,8 @@ func (n *node) isVariableDecimal() bool {
 	return n.name == "io.debezium.data.VariableScaleDecimal" && len(n.children) == 2 && n.children[0].Type == "int" && n.children[1].Type == "bytes"
 }
 
-// temporal returns the logical type of an int or long. One that does not fit the width is ignored, as Avro specifies.
+// `temporal` returns the logical type of an int or long. A logical type that does not fit the integer's width is ignored, as Avro
+// specifies.
 func (n *node) temporal() (rows.Temporal, bool) {
 	connect, _ := n.Props["connect.name"].(string)
 	t, ok := rows.Temporals[cmp.Or(n.LogicalType, connect)]

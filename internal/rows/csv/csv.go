@@ -1,4 +1,4 @@
-// Package csv reads CSV files as people and spreadsheets save them, and writes RFC 4180.
+// Package csv reads the CSV files that people and spreadsheets produce, and writes CSV that follows RFC 4180.
 package csv
 
 import (

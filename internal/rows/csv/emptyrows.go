@@ -13,8 +13,8 @@ import (
 type emptyRows struct {
 	needsValue bool // a column cannot be null
 	mayPad     bool // lines end in CR or CRLF, as those of spreadsheets do
-	// The flag measured is set once the end of the current run of empty rows is known. The flag padding is set if that run reaches
-	// the end of the file.
+	// `measured` is set once the end of the current run of empty rows is known. `padding` is set if that run reaches the end of the
+	// file.
 	measured, padding bool
 	skipped           int
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// The constant searched is how many records are examined to find the header and the delimiter.
+// `searched` is the number of records that are examined to find the header and the delimiter.
 const searched = 100
 
 // record is a record at the start of a file.
@@ -24,7 +24,7 @@ type record struct {
 
 func (r record) hasNumber() bool { return slices.ContainsFunc(r.cells, textfile.LooksNumeric) }
 
-// filled returns the number of cells that have a value.
+// `filled` returns the number of cells that have a value.
 func (r record) filled() (n int) {
 	for _, cell := range r.cells {
 		if cell != "" {
@@ -34,7 +34,7 @@ func (r record) filled() (n int) {
 	return n
 }
 
-// sample returns the first records that have a value. One that does not parse has no cells.
+// `sample` returns the first records that contain a value. A record that does not parse has no cells.
 func (s *splitter) sample(head []byte, eof bool, limit int) (records []record) {
 	for start, afterBlank := 0, false; start < len(head) && len(records) < limit; {
 		n, err := s.split(head[start:], eof)
@@ -76,7 +76,7 @@ func (l layout) rowsEndInDelimiter() bool {
 	return width > 1 && len(below) > 0 && !slices.ContainsFunc(below, func(r record) bool { return r.width != width+1 || len(r.cells) > width })
 }
 
-// findLayout returns the layout with the delimiter that fits best. It has no records if the file has no values.
+// findLayout returns the layout with the delimiter that fits best. The layout has no records if the file has no values.
 func (f *Format) findLayout(head []byte, eof bool, delimiters []byte) (best layout, err error) {
 	var rival byte
 	for i, delimiter := range delimiters {
@@ -117,7 +117,7 @@ func (f *Format) hasOneColumn(head []byte, eof bool) bool {
 	return !slices.ContainsFunc(f.newSplitter(',').sample(head, eof, searched), func(r record) bool { return r.width != 1 })
 }
 
-// rate scores a layout by the declared names in its best header, or else by how many records have the usual width.
+// `rate` scores a layout by how well its best header matches the declared names, or else by how many records have the usual width.
 func (f *Format) rate(l *layout) {
 	if !f.Header || f.Columns == nil {
 		width, count := mostCommon(l.records, func(r record) int { return r.width })
@@ -146,7 +146,8 @@ func (f *Format) rate(l *layout) {
 	}
 }
 
-// mostCommon returns the measure that most records have, and their number. If several are equally common, it takes the first.
+// mostCommon returns the most frequent result of `measure`, and the number of records with that result. In a tie, the first result
+// wins.
 func mostCommon(records []record, measure func(record) int) (common, count int) {
 	counts := map[int]int{}
 	for _, r := range records {

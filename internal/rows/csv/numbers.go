@@ -38,10 +38,11 @@ var (
 	errNoNumber        = rows.Reject("expected a number without a unit or other text; remove the text, or declare the column as STRING. If the text means null, set csv.null-literal")
 )
 
-// outlier is how many ambiguous values one decisive value may decide. A stray cell must not multiply a column by 1,000.
+// `outlier` is the maximum number of ambiguous values that one unambiguous value may decide. A stray cell must not multiply a
+// column by 1,000.
 const outlier = 20
 
-// evidence counts the values of a column that can have only a decimal point, only a decimal comma, or either.
+// `evidence` counts the values of a column that can have only a decimal point, only a decimal comma, or either.
 type evidence struct{ points, commas, either int }
 
 func evidenceOf(cells []string, kind rows.Kind, delimiter byte) (e evidence) {
@@ -68,8 +69,8 @@ func evidenceOf(cells []string, kind rows.Kind, delimiter byte) (e evidence) {
 	return e
 }
 
-// style returns the style that the values of a column show. commasNearby reports whether any column of the file has a decimal comma, which
-// can only make a value fail.
+// `style` returns the number style that a column's values indicate. commasNearby is true if any column of the file has a decimal
+// comma. That hint can only make a value fail.
 func (e evidence) style(delimiter byte, commasNearby bool) numberStyle {
 	switch {
 	case e.commas == 0 && e.points > 0 && e.points*outlier >= e.either:
@@ -99,7 +100,7 @@ func tidyNumber(s string) string {
 	return s
 }
 
-// respell returns the number with a decimal point and without groups.
+// `respell` returns the number with a decimal point and without group separators.
 func (style numberStyle) respell(s string) (string, error) {
 	s = tidyNumber(s)
 	point, comma := withPoint.MatchString(s), withComma.MatchString(s)
@@ -124,7 +125,8 @@ func (style numberStyle) respell(s string) (string, error) {
 	return "", errOtherSeparator
 }
 
-// shape counts the digits around the separator of a number such as -12.50. For any other spelling, the count of whole digits is 0.
+// `shape` counts the digits around the separator of a number such as -12.50. For any other spelling, the count of whole digits is
+// 0.
 func shape(text []byte, separator byte) (whole, fraction int) {
 	if text[0] == '-' {
 		text = text[1:]
@@ -159,7 +161,7 @@ func (r *reader) appendNumber(dst []byte, c *column, text []byte) ([]byte, error
 		r.scratch[len(text)-fraction] = '.'
 		return c.normalize(dst, r.scratch)
 	}
-	// Most numbers are written as a row has them, and are copied.
+	// Most numbers are already in the row's notation, and are copied.
 	switch t := &c.Type; {
 	case whole > 1 && text[0] == '0' || bytes.HasPrefix(text, []byte("-0")) || whole > 18:
 	case fraction == 0 && (t.Kind == rows.BigInt || t.Kind == rows.Int && whole <= 9), fraction > 0 && t.Kind == rows.Double:

@@ -13,7 +13,7 @@ const quoteRemedy = "if quotes are ordinary text, set csv.disable-quote-characte
 
 var errAmbiguousQuotes = rows.Reject("quotes enclose several lines, each of which could be a row; %s, and otherwise to false", quoteRemedy)
 
-// quoting is the evidence that one record gives about the use of quotes in its file.
+// `quoting` is the evidence that one record gives about the use of quotes in its file.
 type quoting int
 
 const (
@@ -23,7 +23,7 @@ const (
 	ambiguous         // quotes join lines that each have the full width
 )
 
-// learnQuoting decides whether quotes are text. Many programs write tabs or bars between fields and never quote one.
+// learnQuoting decides whether quotes are ordinary text. Many programs write tabs or bars between fields and never quote one.
 func (r *reader) learnQuoting(header, body []byte, eof bool) {
 	if r.format.Read.NoQuotes != "" || r.escape != 0 || r.width < 2 || r.delimiter != '\t' && r.delimiter != '|' ||
 		bytes.IndexByte(header, r.quote) >= 0 {
@@ -51,7 +51,7 @@ func (r *reader) learnQuoting(header, body []byte, eof bool) {
 	r.noQuotes, r.doubtsQuotes = hasStray, !hasStray
 }
 
-// quotingOf classifies the first record of the text, for which the method split has just returned n and err.
+// quotingOf classifies the first record of the text, for which `split` has just returned n and err.
 func (r *reader) quotingOf(text []byte, eof bool, n int, err error) quoting {
 	length, next := textfile.FirstLine(text, eof)
 	line := text[:length]
@@ -73,7 +73,7 @@ func (r *reader) quotingOf(text []byte, eof bool, n int, err error) quoting {
 	return undecided
 }
 
-// fullLines reports whether each line of the text has the width of the header if quotes are text.
+// fullLines reports whether each line of `text` has as many fields as the header when quotes are treated as ordinary text.
 func (r *reader) fullLines(text []byte) bool {
 	for len(text) > 0 {
 		length, next := textfile.FirstLine(text, true)
@@ -89,8 +89,8 @@ func (r *reader) hasEscapedQuote(line []byte) bool {
 	return r.escape == 0 && bytes.Contains(line, []byte{'\\', r.quote})
 }
 
-// cut splits the next record, and returns its length. If its quotes make no sense, only its first line fails, so that a stray quote does
-// not swallow the rows after it.
+// `cut` splits the next record, and returns its length. If its quotes make no sense, only its first line fails, so that a stray
+// quote does not swallow the rows after it.
 func (r *reader) cut() (int, error) {
 	for {
 		n, err := r.split(r.Data, r.EOF)

@@ -42,7 +42,8 @@ type column struct {
 	dateOrder string
 }
 
-// NewReader implements rows.FileFormat. The layout depends only on the start of the file, so a reader that resumes finds the same.
+// NewReader implements rows.FileFormat. The layout depends only on the start of the file, so a reader that resumes finds the same
+// layout.
 func (f *Format) NewReader(file rows.File, position []byte) (rows.Reader, error) {
 	in, err := textfile.Open(file, f.Read.ReadSettings)
 	if err != nil {
@@ -130,7 +131,7 @@ func (r *reader) readHead(file rows.File) error {
 	return nil
 }
 
-// findLayout finds the layout of the file. A file without a header may have the declared columns of its partition, or lack them.
+// findLayout finds the layout of the file. A file without a header may include or omit the declared partition columns.
 func (r *reader) findLayout(head []byte, eof bool, delimiters []byte) (layout, error) {
 	l, err := r.format.findLayout(head, eof, delimiters)
 	if r.format.Header || len(r.constants) == 0 || l.score > 0 {
@@ -144,7 +145,8 @@ func (r *reader) findLayout(head []byte, eof bool, delimiters []byte) (layout, e
 	return r.format.findLayout(head, eof, delimiters)
 }
 
-// checkTitle fails if a line above the header could be a row: it has values in most columns, and none of them contradicts its type.
+// checkTitle fails if a line above the header could be a row: the line has values in most columns, and none of them contradicts its
+// type.
 func (r *reader) checkTitle(head []byte, above []record) error {
 	for _, line := range above {
 		text := head[line.start:line.end]
@@ -187,8 +189,8 @@ func (r *reader) chooseColumns(names []string) error {
 	return err
 }
 
-// unused returns a unique name for a column. As in DuckDB, the second column named a becomes a_1. The map taken counts the uses of
-// each name.
+// `unused` returns a unique name for a column. As in DuckDB, the second column named a becomes a_1. `taken` counts the uses of each
+// name.
 func unused(name string, taken map[string]int) string {
 	for taken[name]++; taken[name] > 1; taken[name]++ {
 		name = fmt.Sprint(name, "_", taken[name]-1)
@@ -288,7 +290,7 @@ func (r *reader) Next() ([]byte, error) {
 
 var totalLabel = regexp.MustCompile(`(?i)^\s*((grand |sub)?totals?|sum)\b`)
 
-// explain adds the likely cause to the error of a line that holds no data.
+// `explain` adds the likely cause to the error of a line that holds no data.
 func (r *reader) explain(err error) error {
 	hasDigit := func(f field) bool { return bytes.ContainsAny(f.text, "0123456789") }
 	isEmpty := func(f field) bool { return len(f.text) == 0 }
@@ -389,7 +391,7 @@ func (r *reader) appendTime(dst []byte, c *column, text []byte) ([]byte, error) 
 
 func appendQuoted(dst, plain []byte) []byte { return append(append(append(dst, '"'), plain...), '"') }
 
-// appendText converts text as if a row had it in a JSON string.
+// appendText converts `text` as if it were a JSON string in a row.
 func (r *reader) appendText(dst []byte, c *column, text []byte) (_ []byte, err error) {
 	if r.scratch, err = rows.AppendText(r.scratch[:0], text); err != nil {
 		return dst, err

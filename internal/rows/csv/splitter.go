@@ -62,7 +62,7 @@ func (f *Format) newSplitter(delimiter byte) *splitter {
 	return s
 }
 
-// split cuts the first record of the text, and returns its length with the line end.
+// `split` splits the first record of `text` into fields, and returns the record's length including the line ending.
 func (s *splitter) split(text []byte, eof bool) (n int, err error) {
 	s.fields, s.undoubled, s.lines = s.fields[:0], s.undoubled[:0], 1
 	if s.comments && len(text) > 0 && text[0] == '#' {
@@ -126,7 +126,8 @@ func (s *splitter) skipSpaces(text []byte, i int) int {
 	return i
 }
 
-// quoted adds the field whose text begins at start, and returns the index of the delimiter or line end after it.
+// `quoted` adds the quoted field whose text begins at `start`, and returns the index of the delimiter or line ending after that
+// field.
 func (s *splitter) quoted(text []byte, start int, eof bool) (int, error) {
 	copied := len(s.undoubled)
 	for i := start; ; {
@@ -159,8 +160,8 @@ func (s *splitter) quoted(text []byte, start int, eof bool) (int, error) {
 	}
 }
 
-// unescape copies the text from start through the last escape before the quote at text[quote], and returns the index after that escape.
-// An escape character before any other character is ordinary.
+// unescape copies the text from `start` through the last escape before the quote at text[quote], and returns the index after that
+// escape. An escape character before any other character is ordinary.
 func (s *splitter) unescape(text []byte, start, quote int) int {
 	for i := start; i < quote; i++ {
 		if text[i] == s.escape && (text[i+1] == s.escape || text[i+1] == s.quote) {
@@ -172,7 +173,7 @@ func (s *splitter) unescape(text []byte, start, quote int) int {
 	return start
 }
 
-// blank reports whether the last record is an empty row: nothing but delimiters and spaces.
+// `blank` reports whether the last record is an empty row: nothing but delimiters and spaces.
 func (s *splitter) blank() bool {
 	for _, f := range s.fields {
 		if f.quoted || f.hasValue() {

@@ -20,10 +20,10 @@ type writer struct {
 	value       []byte
 }
 
-// NewWriter implements rows.FileFormat. Without declared columns, the file has the fields of its first row.
+// NewWriter implements rows.FileFormat. Without declared columns, the fields of the first row become the file's columns.
 func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
 	w := &writer{Format: f, converter: f.Converter(), omit: omit}
-	// Quote any field with a character that a reader which detects the delimiter could mistake for one.
+	// Quote any field that contains a character that a delimiter-detecting reader could mistake for the delimiter.
 	for _, c := range []byte{f.delimiter(), byte(f.Quote), '\r', '\n', ';', '\t', '|'} {
 		w.needsQuotes[c] = true
 	}
@@ -38,7 +38,7 @@ func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
 	return f.Write.NewWriter(out, w.converter, header, w.appendRow), nil
 }
 
-// start sets the columns and appends the header.
+// `start` sets the columns and appends the header.
 func (w *writer) start(dst []byte, columns rows.Columns) []byte {
 	w.columns, w.normalizers = columns.Without(w.omit), nil
 	w.binder = w.converter.NewBinder(append(w.columns.Names(), w.omit...))
@@ -120,7 +120,7 @@ func (w *writer) appendValue(dst []byte, v rows.Value, kind rows.Kind) ([]byte, 
 }
 
 var (
-	// formulaStart includes the full-width signs, which East Asian spreadsheets also run.
+	// formulaStart includes the full-width signs, which East Asian spreadsheets also treat as the start of a formula.
 	formulaStart   = regexp.MustCompile(`^([\t\r\n]|\s*[-=+@－＝＋＠])`)
 	negativeNumber = regexp.MustCompile(`^-\d+(\.\d+)?([eE][-+]?\d+)?$`)
 )

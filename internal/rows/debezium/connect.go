@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// maxCached bounds the bytes of the schemas that one JSONDecoder keeps.
+// maxCached limits the total size of the schemas that one JSONDecoder keeps.
 const maxCached = 16 << 20
 
 // connectSchema is a schema as Kafka Connect's JsonConverter writes it.
@@ -20,7 +20,7 @@ type connectSchema struct {
 }
 
 // JSONDecoder returns a function that decodes the messages of Kafka Connect's JsonConverter. If a message has a schema, the result
-// is its payload with its logical types converted. The function logical converts all types except decimals and times.
+// is the payload with its logical types converted. `logical` converts all types except decimals and times.
 func JSONDecoder(logical func(kind, name string, parameters map[string]string) rows.Normalizer) rows.Transcoder {
 	d := &jsonDecoder{logical: logical, schemas: map[string]rows.Normalizer{}}
 	d.wrapper = d.NewBinder([]string{"schema", "payload"})
@@ -34,7 +34,8 @@ type jsonDecoder struct {
 	schemas map[string]rows.Normalizer
 	cached  int
 
-	// The last message up to its payload. The schema is most of a message, and rarely changes.
+	// `prefix` holds the previous message up to the start of its payload. The schema makes up most of a message, and rarely
+	// changes.
 	prefix []byte
 	last   rows.Normalizer
 }
@@ -86,7 +87,7 @@ func apply(convert rows.Normalizer, dst []byte, v rows.Value) ([]byte, error) {
 	return convert(dst, v)
 }
 
-// compile returns nil if the values of a schema already have the form of a row.
+// `compile` returns the converter for a schema's values, or nil if those values are already in row form.
 func (d *jsonDecoder) compile(s *connectSchema) rows.Normalizer {
 	if s == nil {
 		return nil
@@ -144,7 +145,8 @@ func (d *jsonDecoder) appendDecimal(dst []byte, v, scale rows.Value) ([]byte, er
 	return rows.AppendBinaryDecimal(dst, unscaled, int(digits))
 }
 
-// members converts each member of an object or array, either by its name or all in the same way.
+// `members` returns a converter for the members of an object or array. Each member is converted either by its entry in `byName` or
+// by `all`.
 func members(brackets string, scan func([]byte) rows.Scanner, byName map[string]rows.Normalizer, all rows.Normalizer) rows.Normalizer {
 	if len(byName) == 0 && all == nil {
 		return nil

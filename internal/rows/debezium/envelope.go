@@ -23,9 +23,10 @@ type Unwrapper struct {
 	converter    rows.Converter
 	binder       *rows.Binder
 	placeholders []string
-	// Lost is called with each column of a new row whose value Debezium has not sent. It may be nil.
+	// Lost, if not nil, is called for each column of a new row whose value Debezium has not sent.
 	Lost func(column string)
-	// Lossy is called with the kind and the text of a notice for each type in a new schema whose values Debezium changes. It may be nil.
+	// Lossy, if not nil, is called for each type in a new schema whose values Debezium alters. It receives the kind and the text of
+	// a notice.
 	Lossy  func(kind, text string)
 	losses []loss
 }
@@ -37,7 +38,7 @@ func (s Settings) NewUnwrapper() *Unwrapper {
 	return u
 }
 
-// placeholders returns the JSON that stands for an unchanged TOAST value in columns of text, bytes, bits and hstore, and in
+// `placeholders` returns the JSON that stands for an unchanged TOAST value in columns of text, bytes, bits and hstore, and in
 // arrays of text, bytes, integers, times and UUIDs.
 func placeholders(placeholder string) []string {
 	if placeholder == "" {
@@ -69,7 +70,7 @@ func placeholders(placeholder string) []string {
 var errMongoDB = rows.Mismatched("Debezium's connector for MongoDB sends documents as text in extended JSON, which this format does not read; " +
 	"use the format json or registry, and parse the field after in the program")
 
-// Append appends the change of an envelope with its key, which may be nil.
+// Append converts an envelope and its key to a change, and appends the change to dst. `key` may be nil.
 func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
 	v, err := u.binder.Bind(envelope)
 	if err != nil {
@@ -110,8 +111,7 @@ func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
 	return append(u.appendTime(append(dst, `,"time":`...), v[3], v[4]), '}'), nil
 }
 
-// appendRow appends a row without its placeholders, and calls the function lost, unless it is nil, with the column of each
-// placeholder.
+// appendRow appends a row without its placeholders. If `lost` is not nil, appendRow calls it with the column of each placeholder.
 func (u *Unwrapper) appendRow(dst []byte, row rows.Value, lost func(column string)) ([]byte, error) {
 	if row.IsNull() {
 		return append(dst, "null"...), nil
@@ -127,7 +127,7 @@ func (u *Unwrapper) appendRow(dst []byte, row rows.Value, lost func(column strin
 	return rows.Close(dst, '}'), s.Err
 }
 
-// appendTime appends when the database made the change, or else when Debezium saw it.
+// appendTime appends the time at which the database made the change, or else the time at which Debezium saw it.
 func (u *Unwrapper) appendTime(dst []byte, source, seen rows.Value) []byte {
 	made, _ := rows.Field(source, "ts_ms")
 	for _, v := range []rows.Value{made, seen} {

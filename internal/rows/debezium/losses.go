@@ -20,7 +20,7 @@ var (
 		"to keep the zeros, set the connector's decimal.handling.mode to string"}
 )
 
-// Logical is [Settings.Logical] for the schemas of the envelopes that u gets. It remembers the types that lose data.
+// Logical is [Settings.Logical] for the schemas of the envelopes that u receives. It remembers the types that lose data.
 func (u *Unwrapper) Logical(kind, name string, parameters map[string]string) rows.Normalizer {
 	var l loss
 	switch strings.TrimPrefix(name, "io.debezium.") {
@@ -41,7 +41,7 @@ func (u *Unwrapper) Logical(kind, name string, parameters map[string]string) row
 	return u.settings.Logical(kind, name, parameters)
 }
 
-// noticeLosses reports the losses of the schemas that are new. Other connectors use the same types without a loss.
+// noticeLosses reports the losses of newly seen schemas. Other connectors use the same types without a loss.
 func (u *Unwrapper) noticeLosses(source rows.Value) {
 	if u.Lossy != nil && isOf(source, "postgresql") {
 		for _, l := range u.losses {
@@ -51,7 +51,7 @@ func (u *Unwrapper) noticeLosses(source rows.Value) {
 	u.losses = nil
 }
 
-// isOf reports whether the field source of an envelope names the connector.
+// isOf reports whether `source`, an envelope's source field, names the given connector.
 func isOf(source rows.Value, connector string) bool {
 	name, _ := rows.Field(source, "connector") // an envelope need not have this field
 	return string(name.Unquoted()) == connector

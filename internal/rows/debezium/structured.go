@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// structured has the fields of all types of time.precision.mode=structured.
+// `structured` holds the fields of all types that time.precision.mode=structured produces.
 type structured struct {
 	Year, Month, Day, Hour, Minute, Second, OffsetSeconds int32
 	Years, Months, Days, Hours, Minutes                   int32
@@ -46,7 +46,7 @@ func (format structuredFormat) convert(dst []byte, v rows.Value) ([]byte, error)
 	return dst, rows.Reject("the time has an unknown special value")
 }
 
-// date prints the parts as they are, so that an impossible date is rejected later and not moved.
+// `date` formats the parts unchanged, so that an impossible date is rejected later instead of being normalized.
 func (s structured) date() string {
 	if s.Year < 0 || s.Year > 9999 {
 		return fmt.Sprintf("%+05d-%02d-%02d", s.Year, s.Month, s.Day)
@@ -66,7 +66,7 @@ func (s structured) offset() string {
 	return time.Time{}.In(zone).Format("Z07:00")
 }
 
-// duration gives each part its own sign, as interval.handling.mode=string does.
+// `duration` formats a duration with a separate sign for each part, as interval.handling.mode=string does.
 func (s structured) duration() string {
 	sign := ""
 	if s.Seconds == 0 && s.Nanos < 0 {

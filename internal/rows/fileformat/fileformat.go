@@ -16,7 +16,8 @@ type Choice struct {
 	Format string `key:"format" required:"true" choices:"json,csv,parquet,text" doc:"The format of the files."`
 }
 
-// parts holds an unfilled format, the settings that only its sources or sinks have, and their validation, if any.
+// `parts` holds a format whose settings are not filled in yet, its source-only or sink-only settings, and an optional function that
+// validates them.
 type parts struct {
 	format       rows.FileFormat
 	source, sink side
@@ -48,7 +49,7 @@ func ForSource(properties map[string]string, connector ...any) (rows.FileFormat,
 	return build(properties, connector, func(p parts) side { return p.source })
 }
 
-// SetRowType tells a format for reading which fields the program's type has. The text is in the notation of the property columns.
+// SetRowType tells a source's format which fields the program's row type has. `text` uses the notation of the `columns` property.
 func SetRowType(f rows.FileFormat, text string) error {
 	named, ok := f.(interface{ SetRowType(rows.Columns) })
 	if !ok || text == "" {

@@ -16,10 +16,10 @@ import (
 
 const root = "registry:///registered-schema"
 
-// references replaces the library's loader, which reads files.
+// `references` replaces the library's loader, which reads files.
 type references []rows.NamedSchema
 
-// Load returns the reference with the longest name that ends the URL, whose start comes from the schema's $id.
+// Load returns the reference whose name is the longest suffix of the URL. The start of the URL comes from the schema's $id.
 func (refs references) Load(location string) (any, error) {
 	var best rows.NamedSchema
 	if plain, err := url.PathUnescape(location); err == nil {
@@ -60,7 +60,7 @@ func Encoder(s rows.SchemaText, c *rows.Converter) (rows.Transcoder, error) {
 	}, nil
 }
 
-// explain names the first keyword that fails. The library's messages quote values, and come in any order.
+// `explain` returns an error that names the first failing keyword. The library's own messages quote values, and come in any order.
 func explain(e *jsonschema.ValidationError) error {
 	keyword := strings.Join(e.ErrorKind.KeywordPath(), "/")
 	if len(e.Causes) > 0 && keyword != "anyOf" && keyword != "oneOf" {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// floatDigits is how many significant digits always survive a float.
+// floatDigits is the number of significant digits that a float always preserves.
 const floatDigits = 15
 
 // stringOrFraction matches strings too, so that the digits inside them are passed over.
@@ -34,7 +34,8 @@ func (r *jsonReader) Warning() (kind, text string) {
 	return "", ""
 }
 
-// hasLongDigits reports whether a text has a point within a run of more than floatDigits digits. It is much faster than stringOrFraction.
+// hasLongDigits reports whether `text` contains a decimal point within a run of more than floatDigits digits. It is much faster
+// than stringOrFraction.
 func hasLongDigits(text []byte) bool {
 	digits, hasPoint := 0, false
 	for _, c := range text {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// JSON is JSON Lines. It also reads one array of objects, and objects that have several lines or share one.
+// JSON is the JSON Lines format. It also reads a single array of objects, and objects that span several lines or share a line.
 type JSON struct {
 	rows.FileSettings
 	Read  JSONReadSettings
@@ -31,7 +31,8 @@ var (
 	indentedStart = regexp.MustCompile(`^\s*\{[ \t]*[\r\n]\s*"`)
 )
 
-// ignoresLines reports whether the first object of a file has several lines, or another object on its line, as Amazon's Firehose writes.
+// ignoresLines reports whether a file's first object spans several lines or shares its line with another object, as in files from
+// Amazon's Firehose.
 func ignoresLines(start []byte) bool {
 	start = bytes.TrimSpace(start[:min(len(start), textfile.HeadSize)])
 	n := elementLength(start)
@@ -74,7 +75,7 @@ type jsonReader struct {
 	row       []byte
 }
 
-// prepare gives the reader converters and buffers that hold no memory of earlier records.
+// `prepare` gives the reader converters and buffers that hold no memory of earlier records.
 func (r *jsonReader) prepare() {
 	j := r.format
 	r.row, r.checker = nil, rows.Checker{}
@@ -123,7 +124,7 @@ func (r *jsonReader) convert(text []byte) (_ []byte, err error) {
 	return r.row, err
 }
 
-// convertRespelled is the second try for a record whose values do not all have the forms of a row.
+// convertRespelled makes a second attempt to convert a record in which some values are not in row notation.
 func (r *jsonReader) convertRespelled(text []byte) ([]byte, error) {
 	text = quoteNonFinite(text)
 	row, err := r.spellings.respell(text)
@@ -133,7 +134,7 @@ func (r *jsonReader) convertRespelled(text []byte) ([]byte, error) {
 	return r.convert(row)
 }
 
-// explain adds the place and the likely cause to an error of syntax.
+// `explain` adds the location and the likely cause to a syntax error.
 func explain(text []byte, err error) error {
 	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage)))
 	if !ok || errors.Is(err, rows.ErrTooDeep) {
@@ -151,7 +152,7 @@ func explain(text []byte, err error) error {
 	return rows.Reject("the text is not valid JSON at byte %d of %d%s", syntax.Offset, len(text), hint)
 }
 
-// element consumes the next value of a file whose values do not end with their lines.
+// `element` consumes the next value of a file whose values are not delimited by line endings.
 func (r *jsonReader) element() ([]byte, error) {
 	for {
 		rest := bytes.TrimLeft(r.Data, " \t\r\n,[]")

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// maxNameBytes bounds the names that a speller remembers from earlier objects.
+// maxNameBytes limits the total size of the names that a speller remembers from earlier objects.
 const maxNameBytes = 64 << 10
 
 // maxNames bounds the memory for the names of one object.
@@ -35,18 +35,18 @@ type speller struct {
 	row, value []byte
 }
 
-// name is a field name that has occurred in an object.
+// `name` is a field name that has occurred in an object.
 type name struct {
 	text  string
 	label []byte
-	// The field exact is the name of the field if that is spelled differently. The field within is the field's type if its values
-	// have names too.
+	// `exact` is the field's own name, if that is spelled differently from this name. `within` is the field's type, if its values
+	// contain names too.
 	exact  *name
 	within *rows.Type
-	// constant is the index of the constant of this name, or -1.
+	// `constant` is the index of the constant column with this name, or -1.
 	constant int
-	// The field next is the name that last followed this one. The field seen is the last object that had this name, and the field
-	// taken is the last object that got it by respelling.
+	// `next` is the name that most recently followed this one. `seen` is the last object that contained this name, and `taken` is
+	// the last object that got this name by respelling.
 	next        *name
 	seen, taken int
 }
@@ -55,7 +55,8 @@ func newSpeller(fields rows.Columns, constants rows.Constants) *speller {
 	return &speller{fields: fields, constants: constants, names: map[string]*name{}, inner: map[*rows.Type]*speller{}}
 }
 
-// advance moves to the field after the one with a name, and returns the entry of its name, or nil at the end of the object.
+// `advance` moves to the field that follows the field named `last`. It returns the entry for the new field's name, or nil at the
+// end of the object.
 func (p *speller) advance(s *rows.Scanner, last *name) *name {
 	var expected []byte
 	if last.next != nil {
@@ -92,7 +93,8 @@ func (p *speller) lookUp(text []byte) *name {
 
 func hasNames(t *rows.Type) bool { return t.Kind == rows.Row || t.Elem != nil && hasNames(t.Elem) }
 
-// spell returns an object with its names respelled, and whether it differs. The result is valid until the next call.
+// `spell` returns the object with its names respelled, and reports whether anything changed. The result is valid until the next
+// call.
 func (p *speller) spell(object []byte) (_ []byte, changed bool, err error) {
 	p.objects++
 	if p.nameBytes > maxNameBytes {
@@ -120,7 +122,7 @@ func (p *speller) spell(object []byte) (_ []byte, changed bool, err error) {
 	return p.row, true, err
 }
 
-// rewrite returns the new form of the object that spell has just seen.
+// `rewrite` returns the new form of the object that `spell` has just examined.
 func (p *speller) rewrite(object []byte) (row []byte, err error) {
 	row, p.lacking = append(p.row[:0], '{'), append(p.lacking[:0], p.constants...)
 	s := rows.Fields(object)
@@ -143,7 +145,8 @@ func (p *speller) rewrite(object []byte) (row []byte, err error) {
 	return p.lacking.AddTo(rows.Close(row, '}'))
 }
 
-// appendValue validates a value and appends it, with the names that its type has. t may be nil. A value of another type stays as it is.
+// appendValue validates a value and appends it, with its field names spelled as in t. t may be nil. A value that is not of type t
+// is appended unchanged.
 func (p *speller) appendValue(dst []byte, v rows.Value, t *rows.Type) (_ []byte, changed bool, err error) {
 	switch {
 	case v[0] != '{' && v[0] != '[':

@@ -26,7 +26,7 @@ func quoteNonFinite(text []byte) []byte {
 	})
 }
 
-// spellings rewrites the dates and missing values of declared columns, which may be spelled as in CSV.
+// `spellings` rewrites the dates and missing values of declared columns, which may be spelled as in CSV.
 type spellings struct {
 	textfile.DateSettings
 	columns    rows.Columns
@@ -35,7 +35,7 @@ type spellings struct {
 	converter  rows.Converter
 }
 
-// spellingsOf finds the order of each column's dates at the start of a file.
+// spellingsOf infers each column's date order from the start of a file.
 func (j *JSON) spellingsOf(start []byte) spellings {
 	s := spellings{DateSettings: j.Read.DateSettings, columns: j.Columns, dateOrders: map[string]string{}, indexes: map[string]int{}}
 	start = start[:min(len(start), textfile.HeadSize)]
@@ -93,7 +93,7 @@ func textFields(text []byte) iter.Seq[*rows.Scanner] {
 
 const longestDateField = 200
 
-// maxIndexes bounds the names that spellings remembers.
+// maxIndexes limits the number of names that `spellings` remembers.
 const maxIndexes = 1024
 
 // columnOf returns the column that a name in the file stands for, or nil.

@@ -1,4 +1,4 @@
-// Package lines has the file formats with one value on each line: JSON Lines and plain text.
+// Package lines implements the file formats with one value on each line: JSON Lines and plain text.
 package lines
 
 import (

@@ -16,7 +16,7 @@ func RegistryIsAway(err error) bool {
 	return err != nil && !errors.As(err, new(*rows.Rejection)) && !errors.As(err, new(*rows.Mismatch)) && !errors.As(err, new(*budget.Excess))
 }
 
-// AwaitRegistry repeats a call of a format until the registry answers or ctx ends.
+// AwaitRegistry retries `call`, which uses a format, until the registry answers or ctx ends.
 func AwaitRegistry(ctx context.Context, log *slog.Logger, call func() error) error {
 	pause := backoff.New(100*time.Millisecond, 10*time.Second)
 	for logged := (time.Time{}); ctx.Err() == nil; {

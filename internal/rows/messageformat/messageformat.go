@@ -35,7 +35,7 @@ const (
 
 var schemaTypes = map[string]string{"avro-confluent": registry.Avro, "protobuf-confluent": registry.Protobuf, "json-confluent": registry.JSON}
 
-// Split separates the properties of a format from those of Kafka. Without the property format, the first result is nil.
+// Split separates a format's properties from Kafka's properties. If the `format` property is not set, the first result is nil.
 func Split(properties map[string]string) (format, kafka map[string]string) {
 	if _, ok := properties["format"]; !ok {
 		return nil, properties
@@ -53,7 +53,7 @@ func Split(properties map[string]string) (format, kafka map[string]string) {
 	return format, kafka
 }
 
-// fill fills the outer struct, which embeds s, from the properties.
+// `fill` sets the fields of `whole`, the struct that embeds s, from the properties.
 func (s *Settings) fill(properties map[string]string, whole any) error {
 	if err := settings.Pick(properties, s); err != nil {
 		return err
@@ -87,7 +87,7 @@ func (s *Settings) valueFormat() string {
 // schemaType returns the only type of schema that values may have, or "" for any.
 func (s *Settings) schemaType() string { return schemaTypes[strings.TrimPrefix(s.Format, "debezium-")] }
 
-// Registry returns the normal form of the registry's URL, for grants, or "" if the format uses none.
+// Registry returns the normalized registry URL for use in grants, or "" if the format uses no registry.
 func (s *Settings) Registry() string { return s.registry.URL.String() }
 
 // copyJSON returns a function that validates JSON and copies it.
@@ -98,7 +98,7 @@ func copyJSON() rows.Transcoder {
 	}
 }
 
-// contain turns the panic of a library into an error. Libraries panic on schemas that redefine well-known types.
+// `contain` turns a library's panic into an error. Libraries panic on schemas that redefine well-known types.
 func contain(err *error) {
 	if p := recover(); p != nil {
 		*err = rows.Mismatched("the schema cannot be used: %v", p)

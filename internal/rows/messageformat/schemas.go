@@ -28,7 +28,7 @@ const (
 
 var errMagic = rows.Reject("the message does not start with the magic byte and schema id of a Schema Registry")
 
-// schemaCache decodes messages by the schemas that they name. It is emptied when it is full.
+// schemaCache decodes messages by the schemas that they name. The cache is emptied when it is full.
 type schemaCache struct {
 	client  *registry.Client
 	only    string // the type of schemas, or "" for any
@@ -49,7 +49,8 @@ type schemaID struct {
 
 type entry struct {
 	decode rows.Transcoder
-	// footprint returns the memory that decode takes for a payload, besides the row. It is nil if there is none.
+	// `footprint` returns the number of bytes that `decode` needs for a payload, not counting the row. It is nil if `decode` needs
+	// none.
 	footprint func(payload []byte) int64
 	err       error // returned instead of decoding, until expiry
 	expiry    time.Time

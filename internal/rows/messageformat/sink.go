@@ -104,7 +104,7 @@ type Schemas struct {
 	slots    []slot
 }
 
-// Fetch fetches or registers the schemas, and checks that they can be used.
+// Fetch retrieves or registers the schemas, and checks that they can be used.
 func (s *Sink) Fetch(ctx context.Context, env registry.Env) (_ *Schemas, err error) {
 	schemas := &Schemas{s.Settings.Settings, slices.Clone(s.slots)}
 	for i := range schemas.slots {
@@ -120,7 +120,7 @@ func (s *Sink) Fetch(ctx context.Context, env registry.Env) (_ *Schemas, err err
 	return schemas, nil
 }
 
-// fetch returns the schema of a slot, and sets the slot's id.
+// `fetch` returns the schema of a slot, and sets the slot's id.
 func (s *Sink) fetch(ctx context.Context, client *registry.Client, slot *slot) (schema registry.Schema, err error) {
 	if slot.id == 0 && slot.schema == "" {
 		slot.id, err = client.Latest(ctx, slot.subject)
@@ -200,8 +200,8 @@ func (s *Schemas) NewEncoder() *Encoder {
 // Dropped returns the number of unknown fields that were ignored.
 func (e *Encoder) Dropped() int64 { return e.converter.Dropped }
 
-// Encode returns the key and value for the topic with the given index. They are valid until the next call.
-// Nil stays nil, so a null value is a tombstone.
+// Encode encodes a key and a value for the topic with the given index. The results are valid until the next call. Nil stays nil, so
+// a null value is a tombstone.
 func (e *Encoder) Encode(topic int, key, value []byte) (_, _ []byte, err error) {
 	defer contain(&err)
 	if encode := e.slots[2*topic+1]; key != nil && encode != nil {

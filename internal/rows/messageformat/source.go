@@ -61,7 +61,7 @@ type Decoder struct {
 	converter  *rows.Converter
 }
 
-// part decodes keys or values. If the fields plain and schemas are both unset, the bytes stay as they are.
+// `part` decodes either keys or values. If `plain` and `schemas` are both unset, the bytes are left unchanged.
 type part struct {
 	plain   rows.Transcoder
 	schemas *schemaCache
@@ -86,8 +86,8 @@ func (s *Source) NewDecoder(env registry.Env) *Decoder {
 	return d
 }
 
-// NoticeWith makes Decode call the function notice once for each column whose value a new row lacks, and for the types whose values
-// Debezium changes.
+// NoticeWith makes Decode call `notice` once for each column whose value a new row lacks, and for the types whose values Debezium
+// changes.
 func (d *Decoder) NoticeWith(notice func(kind, text string)) {
 	const mostColumns = 100
 	if d.unwrapper == nil || notice == nil {
@@ -137,8 +137,8 @@ func (p *part) decode(ctx context.Context, topic string, b, header []byte) (_ []
 	return p.row, err
 }
 
-// Decode replaces the key and value of a message by rows, which are valid until the next call, and sets its
-// timestamp if the format has event-time. It returns false for a tombstone of Debezium, which is to be left out.
+// Decode replaces a message's key and value with rows, which are valid until the next call. If the format's event-time property is
+// set, Decode also sets the message's timestamp. It returns false for a Debezium tombstone, which the caller must drop.
 func (d *Decoder) Decode(ctx context.Context, m *Message) (keep bool, err error) {
 	defer contain(&err)
 	if m.Value, err = d.value.decode(ctx, m.Topic, m.Value, m.ValueSchema); err != nil || d.unwrapper != nil && rows.Value(m.Value).IsNull() {

@@ -18,7 +18,8 @@ var (
 	}}
 )
 
-// Block compresses src with "gzip", "zstd" or "snappy" into the memory of buffer. Any other codec copies src.
+// Block compresses src with "gzip", "zstd" or "snappy", and reuses the memory of `buffer` for the result. With any other codec, it
+// copies src.
 func Block(codec string, buffer, src []byte) []byte {
 	switch codec {
 	case "gzip":

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// Parquet has no type for durations, so Arrow writes plain integers, and its own schema under this key of the footer.
+// Parquet has no duration type, so Arrow writes plain integers and stores its own schema under this footer key.
 const arrowSchemaKey = "ARROW:schema"
 
 // Numbers of fields and types in Arrow's Message.fbs and Schema.fbs.
@@ -31,10 +31,10 @@ func (b flatBuffer) number(at, size int) int {
 	return int(int32(binary.LittleEndian.Uint32(n[:])))
 }
 
-// follow returns the position that the offset stored at a position points to.
+// `follow` reads the offset that is stored at position `at`, and returns the position that it points to.
 func (b flatBuffer) follow(at int) int { return at + b.number(at, 4) }
 
-// field returns the position of a table's field, or 0.
+// `field` returns the position of a table's field, or 0.
 func (b flatBuffer) field(table, i int) int {
 	offsets, entry := table-b.number(table, 4), 4+2*i
 	if entry >= b.number(offsets, 2) || b.number(offsets+entry, 2) == 0 {
@@ -50,8 +50,8 @@ type arrowSchema struct {
 	visits int             // remaining visits, because damaged offsets can form cycles
 }
 
-// durationUnits returns the unit of each column that is a duration, and 0 for the others. It returns nil without a schema of Arrow's
-// that fits the file.
+// durationUnits returns the unit of each column that is a duration, and 0 for the others. It returns nil if the footer holds no
+// Arrow schema that fits the file.
 func (f *footer) durationUnits(leaves int) []time.Duration {
 	for _, entry := range f.Properties {
 		if entry.Key != arrowSchemaKey {
@@ -70,8 +70,8 @@ func (f *footer) durationUnits(leaves int) []time.Duration {
 	return nil
 }
 
-// addLeaves adds the leaves below the list of fields that the offset at a position points to, and reports whether that list has any
-// field.
+// addLeaves adds the leaves below a list of fields, and reports whether the list contains any field. The list's offset is stored at
+// position `at`.
 func (s *arrowSchema) addLeaves(at, depth int) bool {
 	list := s.follow(at)
 	count := s.number(list, 4)
@@ -95,7 +95,7 @@ func (s *arrowSchema) unitOf(field int) time.Duration {
 	return map[int]time.Duration{0: time.Second, 1: time.Millisecond, 2: time.Microsecond, 3: time.Nanosecond}[s.number(at, 2)]
 }
 
-// markDurations gives the leaves below a node their units.
+// markDurations sets the duration unit of each leaf below the node.
 func (n *node) markDurations(units []time.Duration) {
 	if n.children == nil && n.leaf < len(units) {
 		n.unit = units[n.leaf]

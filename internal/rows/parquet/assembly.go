@@ -54,7 +54,7 @@ func (p *schemaParser) parse(parent *node, depth int) *node {
 // *rows.Rejection, the columns are somewhere within the row.
 type assembler func(dst []byte) ([]byte, error)
 
-// field returns the assembler of a node that may be null or repeated, and adds its columns to r.columns.
+// `field` returns the assembler of a node that may be null or repeated, and adds its columns to r.columns.
 func (r *reader) field(n *node) assembler {
 	if n.repeats() {
 		return r.sequence(n, "[]", func() assembler { return r.present(n) })
@@ -67,7 +67,7 @@ func (r *reader) field(n *node) assembler {
 	return orElse("null", n, r.columns[first:], present)
 }
 
-// orElse returns an assembler that appends the text where the node is absent. Each column then has one entry without a value.
+// orElse returns an assembler that appends `text` if the node is absent. Each column then has one entry without a value.
 func orElse(text string, n *node, columns []*columnReader, present assembler) assembler {
 	return func(dst []byte) ([]byte, error) {
 		if columns[0].definition >= n.defined {
@@ -97,7 +97,8 @@ func (r *reader) sequence(n *node, brackets string, newMember func() assembler) 
 	})
 }
 
-// present returns the assembler of one occurrence of a node. It follows the format's rules for the lists of old writers.
+// `present` returns the assembler for one occurrence of a node. It follows Parquet's compatibility rules for lists from old
+// writers.
 func (r *reader) present(n *node) assembler {
 	if n.children == nil {
 		return r.leaf(n)

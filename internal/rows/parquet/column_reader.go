@@ -15,7 +15,7 @@ const readAhead = 256 << 10
 
 // columnReader is a cursor over the entries of one leaf column in one row group.
 type columnReader struct {
-	// The current entry. After the last one, definition is -1.
+	// The levels of the current entry. After the last entry, `definition` is -1.
 	definition, repetition int
 	row                    int64
 
@@ -33,7 +33,7 @@ type columnReader struct {
 	value                    values // must be called once for each entry that has a value
 }
 
-// forget drops all references to the pages of the row group.
+// `forget` drops all references to the pages of the row group.
 func (c *columnReader) forget() {
 	*c = columnReader{node: c.node, reader: c.reader, size: c.size, row: -1}
 }
@@ -57,7 +57,7 @@ func (c *columnReader) start(chunk *columnChunk) {
 	c.advance()
 }
 
-// advance moves to the next entry.
+// `advance` moves to the next entry.
 func (c *columnReader) advance() {
 	if c.inPage == 0 && !c.nextPage() {
 		return
@@ -110,7 +110,7 @@ func (c *columnReader) nextPage() bool {
 	return true
 }
 
-// fetch extends the read-ahead buffer to at least n bytes. The chunk's end is only a hint, because old writers got it wrong.
+// `fetch` extends the read-ahead buffer to at least n bytes. The chunk's end is only a hint, because old writers got it wrong.
 func (c *columnReader) fetch(n int) {
 	missing, left := int64(n-len(c.ahead)), c.reader.file.Size-c.offset
 	if missing <= 0 {
@@ -144,7 +144,7 @@ func (c *columnReader) readPage() (*format.PageHeader, input) {
 	return h, packed
 }
 
-// unpacked returns the content of a page, which is valid until the next page.
+// `unpacked` returns a page's decompressed content, which is valid until the next page is read.
 func (c *columnReader) unpacked(packed []byte, size int32) input {
 	if c.codec == format.Uncompressed {
 		return packed
@@ -157,8 +157,8 @@ func (c *columnReader) unpacked(packed []byte, size int32) input {
 	return c.page
 }
 
-// entries are the values of a dictionary. The field bounds has the start and the end of each value in the field data, with four
-// bytes for each number.
+// `entries` holds the values of a dictionary. `bounds` stores the start and end offsets of each value in `data`, as four-byte
+// numbers.
 type entries struct{ data, bounds []byte }
 
 func (c *columnReader) readDictionary(h *format.PageHeader, packed []byte) {

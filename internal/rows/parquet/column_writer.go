@@ -94,7 +94,7 @@ func (c *columnWriter) endPage() {
 	c.values, c.definitions, c.repetitions = c.values[:0], c.definitions[:0], c.repetitions[:0]
 }
 
-// seal returns a compressed page with its header, and counts its size.
+// `seal` returns a compressed page with its header, and counts its size.
 func (c *columnWriter) seal(h *format.PageHeader, body []byte, s *scratch) []byte {
 	s.packed = pack.Block(c.codec, s.packed, body)
 	h.UncompressedPageSize, h.CompressedPageSize, h.CRC = int32(len(body)), int32(len(s.packed)), int32(crc32.ChecksumIEEE(s.packed))
@@ -103,7 +103,7 @@ func (c *columnWriter) seal(h *format.PageHeader, body []byte, s *scratch) []byt
 	return append(header, s.packed...)
 }
 
-// endChunk returns the pages to write at the offset, and releases the column's memory.
+// endChunk returns the pages to write at `offset`, and releases the column's memory.
 func (c *columnWriter) endChunk(offset int64) (format.ColumnMetaData, [][]byte) {
 	if len(c.definitions) > 0 {
 		c.endPage()
@@ -134,7 +134,7 @@ func appendLevels(dst, levels []byte, highest byte) []byte {
 	return out
 }
 
-// appendHybrid is the reverse of hybrid. It packs groups of eight values until a group starts a run.
+// appendHybrid is the inverse of the `hybrid` decoder. It packs groups of eight values until a group starts a run.
 func appendHybrid[T byte | uint32](dst []byte, values []T, width uint) []byte {
 	for len(values) > 0 {
 		n := runLength(values)

@@ -17,7 +17,7 @@ func (n *node) names() (names []string) {
 	return names
 }
 
-// parts yields the nodes directly inside a value, each with the type that is declared for it.
+// `parts` yields the nodes directly inside a value, each with the type that is declared for it.
 func (n *node) parts(t *rows.Type) iter.Seq2[*node, *rows.Type] {
 	return func(yield func(*node, *rows.Type) bool) {
 		switch {
@@ -50,7 +50,7 @@ func markText(n *node, t *rows.Type) {
 	}
 }
 
-// keepCounts leaves durations as counts of their unit where a number is declared.
+// keepCounts leaves a duration as a count of its unit if the declared type is a number.
 func keepCounts(n *node, t *rows.Type) {
 	if t.Kind.Numeric() {
 		n.unit = 0
@@ -60,7 +60,7 @@ func keepCounts(n *node, t *rows.Type) {
 	}
 }
 
-// respell gives the columns at all levels the names of the fields that they stand for. The error is a *rows.Mismatch.
+// `respell` renames the columns at all levels after the fields that they stand for. Any error is a *rows.Mismatch.
 func respell(n *node, t *rows.Type) error {
 	names, err := t.Fields.Respell(n.names())
 	for i, name := range names {
@@ -72,7 +72,7 @@ func respell(n *node, t *rows.Type) error {
 	return err
 }
 
-// timeFor returns the type to which a column of times is converted for a field, or nil if its values can stay.
+// timeFor returns the type to which a time column must be converted to fit `field`, or nil if no conversion is needed.
 func timeFor(n *node, field rows.Type) *rows.Type {
 	kind, inNanos := rows.Date, false
 	switch t := logicalType(n.element).(type) {
@@ -97,8 +97,8 @@ func timeFor(n *node, field rows.Type) *rows.Type {
 	return &field
 }
 
-// withTimesOf converts dates and local times whose fields have another kind of time. pandas, for example, writes dates as timestamps.
-// A value that does not fit stays as it is, for the program to reject.
+// withTimesOf converts dates and local times whose fields are declared as another kind of time. pandas, for example, writes dates
+// as timestamps. A value that does not fit stays as it is, for the program to reject.
 func (r *reader) withTimesOf(fields rows.Columns, root *node, members []member) []member {
 	for i, m := range members {
 		field := slices.IndexFunc(fields, func(c rows.Column) bool { return c.Name == m.name })

@@ -11,8 +11,8 @@ const maxDictionary = 1 << 20
 
 var seed = maphash.MakeSeed()
 
-// dictionary has the distinct values of a chunk. It is a hash table over the bytes of the dictionary page, because a
-// map would allocate each value.
+// `dictionary` holds the distinct values of a chunk. It is a hash table over the bytes of the dictionary page, because a map would
+// allocate each value.
 type dictionary struct {
 	values []byte   // PLAIN
 	ends   []uint32 // 0, then the end of each value
@@ -23,8 +23,8 @@ type dictionary struct {
 func (d *dictionary) count() int  { return max(len(d.ends)-1, 0) }
 func (d *dictionary) memory() int { return cap(d.values) + 4*cap(d.ends) + 4*cap(d.slots) }
 
-// encode sets the indexes of a page's values, and reports whether the page should use them.
-// If the first page does not get smaller, the chunk has no dictionary.
+// `encode` stores the dictionary indexes of a page's values in `indexes`, and reports whether the page should use them. If the
+// first page does not get smaller, the chunk gets no dictionary.
 func (d *dictionary) encode(plain []byte, size int, indexes *[]uint32) bool {
 	if d.closed || len(plain) == 0 {
 		return false

@@ -22,7 +22,7 @@ func bitsAt(b []byte, bit, width uint) uint64 {
 	return (binary.LittleEndian.Uint64(padded[:])>>(bit%8) | uint64(padded[8])<<(64-bit%8)) & (1<<width - 1)
 }
 
-// hybrid decodes the mix of repeated and bit-packed runs that Parquet calls RLE.
+// `hybrid` decodes the mix of repeated and bit-packed runs that Parquet calls RLE.
 type hybrid struct {
 	in              input
 	width, bit      uint
@@ -39,7 +39,7 @@ func (h *hybrid) next() int {
 	return h.value
 }
 
-// unpack sets the fields value and repeats.
+// `unpack` sets the `value` and `repeats` fields.
 func (h *hybrid) unpack() {
 	if h.width == 0 {
 		h.repeats = math.MaxUint64
@@ -108,7 +108,7 @@ func (d *deltas) next() int64 {
 	return d.value
 }
 
-// rest returns the bytes after the last value of a new decoder.
+// `rest` returns the bytes that follow the last value. It must be called on a new decoder.
 func (d deltas) rest() input {
 	for covered := uint64(1); covered < d.left; covered += d.perBlock {
 		d.nextBlock()
@@ -116,7 +116,7 @@ func (d deltas) rest() input {
 	return d.in
 }
 
-// values is a function that returns the next value in the PLAIN encoding, but without a length, and with a boolean as one byte.
+// `values` is a function that returns the next value in the PLAIN encoding, but without a length, and with a boolean as one byte.
 type values func() []byte
 
 var booleans = [2][]byte{{0}, {1}}

@@ -2,8 +2,8 @@ package parquet
 
 import "github.com/parquet-go/parquet-go/format"
 
-// footer has the fields of format.FileMetaData that a reader needs. It takes far less memory, and accepts a
-// key without a value, which the library refuses.
+// `footer` holds the fields of format.FileMetaData that a reader needs. It takes far less memory, and accepts a key without a
+// value, which the library refuses.
 type footer struct {
 	Schema     []format.SchemaElement `thrift:"2,required"`
 	NumRows    int64                  `thrift:"3,required"`

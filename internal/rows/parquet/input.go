@@ -18,7 +18,7 @@ const cutOff = damage("a page or the footer is shorter than its content")
 
 func fail(format string, args ...any) { panic(damage(fmt.Sprintf(format, args...))) }
 
-// input is bytes that remain to be decoded.
+// `input` holds the bytes that remain to be decoded.
 type input []byte
 
 func (in *input) take(n int) []byte {
@@ -30,7 +30,7 @@ func (in *input) take(n int) []byte {
 	return taken
 }
 
-// prefixed reads a length, and then that many bytes.
+// `prefixed` reads a length, and then that many bytes.
 func (in *input) prefixed() []byte { return in.take(int(binary.LittleEndian.Uint32(in.take(4)))) }
 
 func (in *input) uvarint() uint64 {
@@ -63,7 +63,7 @@ const (
 	thriftStruct
 )
 
-// maxListed bounds the structures in the lists of a footer, and listedBytes is about what each takes when it is decoded.
+// maxListed limits the number of structures in a footer's lists. listedBytes is the approximate size of each decoded structure.
 const maxListed, listedBytes = 2 << 20, 100
 
 // unmarshal decodes the Thrift structure at the start of b and returns its length, or 0 if b ends within it.
@@ -79,7 +79,8 @@ func unmarshal(b []byte, v any) int {
 	return n
 }
 
-// measure returns the length of the Thrift structure at the start of b, or 0 if b ends within it, and the number of structures in its lists.
+// `measure` returns the length of the Thrift structure at the start of b, and the number of structures in its lists. The length is
+// 0 if b ends within the structure.
 func measure(b []byte) (n, listed int) {
 	defer func() {
 		if p := recover(); p != nil && p != cutOff {

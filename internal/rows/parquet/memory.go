@@ -12,12 +12,12 @@ import (
 const (
 	// leastHeap is the heap memory that the pages of a file may always use, however full the node is.
 	leastHeap = 1 << 20
-	// leastSegment is the smallest temporary file.
+	// leastSegment is the minimum size of a temporary file.
 	leastSegment = 8 << 20
 )
 
-// pageMemory holds the pages of one row group: in the heap while the budget has room, and beyond that in temporary files that are mapped
-// into memory. The kernel can evict those, and they count towards no limit of the heap.
+// pageMemory holds the pages of one row group: in the heap while the budget has room, and beyond that in temporary files that are
+// mapped into memory. The kernel can evict mapped pages, and they do not count towards any heap limit.
 type pageMemory struct {
 	budget  *budget.Buffer
 	tempDir string
@@ -27,7 +27,7 @@ type pageMemory struct {
 	free     []byte // of the last segment
 }
 
-// allocate returns n bytes, which must not be touched after release.
+// `allocate` returns n bytes, which must not be used after `release` is called.
 func (m *pageMemory) allocate(n int) []byte {
 	if wanted := m.inHeap + int64(n); m.budget.Fit(leastHeap, wanted) == wanted {
 		m.inHeap = wanted

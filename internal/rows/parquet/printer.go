@@ -18,7 +18,7 @@ var (
 	nanos  = format.TimeUnit{Value: &format.NanoSeconds{}}
 )
 
-// convertedTypes has the meaning of the annotations that came before logical types.
+// convertedTypes maps Parquet's legacy annotations to the logical types that replaced them.
 var convertedTypes = map[deprecated.ConvertedType]format.LogicalTypeValue{
 	deprecated.UTF8: &format.StringType{}, deprecated.Enum: &format.EnumType{}, deprecated.Json: &format.JsonType{},
 	deprecated.List: &format.ListType{}, deprecated.Map: &format.MapType{}, deprecated.Date: &format.DateType{},
@@ -43,7 +43,7 @@ func logicalType(e *format.SchemaElement) format.LogicalTypeValue {
 	return convertedTypes[e.ConvertedType.V]
 }
 
-// valueSize returns the bytes of a value, or 0 if they vary.
+// valueSize returns the size of a value in bytes, or 0 if the size varies.
 func valueSize(e *format.SchemaElement) int {
 	return map[format.Type]int{
 		format.Boolean: 1, format.Int32: 4, format.Int64: 8, format.Int96: 12, format.Float: 4, format.Double: 8,
@@ -51,7 +51,7 @@ func valueSize(e *format.SchemaElement) int {
 	}[e.Type.V]
 }
 
-// integer returns an INT32 or INT64.
+// `integer` decodes an INT32 or INT64.
 func integer(v []byte) int64 {
 	if len(v) == 4 {
 		return int64(int32(binary.LittleEndian.Uint32(v)))
@@ -59,7 +59,7 @@ func integer(v []byte) int64 {
 	return int64(binary.LittleEndian.Uint64(v))
 }
 
-// float returns a FLOAT or DOUBLE.
+// `float` decodes a FLOAT or DOUBLE.
 func float(v []byte) float64 {
 	if len(v) == 4 {
 		return float64(math.Float32frombits(binary.LittleEndian.Uint32(v)))

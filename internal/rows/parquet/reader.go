@@ -20,7 +20,7 @@ type reader struct {
 	reserved  int
 	pages     pageMemory
 
-	// Numbers of rows in the file: the next one, the bounds of the current row group, and the end.
+	// Row numbers within the file: the next row, the bounds of the current row group, and the end of the file.
 	next, groupStart, groupEnd, total int64
 
 	row []byte
@@ -29,7 +29,7 @@ type reader struct {
 	err     error // final
 }
 
-// NewReader implements rows.FileFormat. A position is the number of rows before it.
+// NewReader implements rows.FileFormat. A position is the number of rows that precede it in the file.
 func (f *Format) NewReader(file rows.File, position []byte) (_ rows.Reader, err error) {
 	r := &reader{file: file, converter: *f.SourceConverter(), pages: pageMemory{budget: file.Memory, tempDir: file.TempDir}, rowRoom: budget.LargeRecord}
 	defer r.catch(&err)
@@ -68,7 +68,8 @@ func (r *reader) catch(err *error) {
 
 func (r *reader) readAt(b []byte, offset int64) { must(r.file.ReadFull(b, offset)) }
 
-// grow returns a buffer of n bytes for the current row group: the old one, or a new one without its content.
+// `grow` returns a buffer of n bytes for the current row group. The result is either `old`, or a new buffer into which nothing has
+// been copied.
 func (r *reader) grow(old []byte, n int) []byte {
 	if n <= cap(old) {
 		return old[:n]
@@ -81,8 +82,8 @@ func (r *reader) grow(old []byte, n int) []byte {
 	return r.pages.allocate(size)[:n]
 }
 
-// makeRoom waits for the memory for a large row that is about to get another value. It returns false if the value exceeds the size
-// limit of a row.
+// makeRoom waits until there is enough memory to add `value` to a large row. It returns false if the value would exceed the row
+// size limit.
 func (r *reader) makeRoom(row, value []byte) bool {
 	if len(value) > rows.MaxRecord {
 		return false
@@ -93,7 +94,7 @@ func (r *reader) makeRoom(row, value []byte) bool {
 	return true
 }
 
-// The method must aborts the reader if err is not nil. It is for errors that are not the file's fault.
+// `must` aborts the reader if err is not nil. It is for errors that are not the file's fault.
 func must(err error) {
 	if err != nil {
 		panic(outage{err})
@@ -138,7 +139,7 @@ func (r *reader) readFooter() (root *node) {
 	return root
 }
 
-// project returns the declared columns, converted to their types, or else all columns.
+// `project` returns the declared columns, converted to their types, or else all columns.
 func (r *reader) project(root *node, s rows.FileSettings) (members []member, err error) {
 	r.constants = s.Constants(r.file).Without(root.names())
 	keepCounts(root, &rows.Type{Kind: rows.Row, Fields: s.Spellings()})

@@ -14,16 +14,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// shredder adds the entries of one value to the columns. The first entry of each column gets the repetition level.
+// shredder adds the entries of one value to the columns. The first entry of each column gets the given repetition level.
 type shredder func(v rows.Value, repetition byte) error
 
-// level is a place in the schema.
+// `level` is a place in the schema.
 type level struct {
 	path              []string
 	defined, repeated byte
 }
 
-// add appends an element to the schema. The pointer is valid until the next call.
+// `add` appends an element to the schema. The pointer is valid until the next call.
 func (w *writer) add(l level, name string, repetition format.FieldRepetitionType) (*format.SchemaElement, level) {
 	l.path = append(slices.Clip(l.path), name)
 	if repetition != format.Required {
@@ -171,10 +171,10 @@ var physicalTypes = map[rows.Kind]format.Type{
 	rows.Date: format.Int32, rows.Time: format.Int64, rows.Timestamp: format.Int64, rows.Instant: format.Int64,
 }
 
-// units has the unit for each precision of a time.
+// `units` maps each time precision to its unit.
 var units = [...]format.TimeUnit{millis, millis, millis, millis, micros, micros, micros, nanos, nanos, nanos}
 
-// describe sets the physical and logical type of a leaf.
+// `describe` sets the physical and logical type of a leaf.
 func describe(e *format.SchemaElement, t *rows.Type) {
 	e.Type = some(physicalTypes[t.Kind])
 	switch t.Kind {

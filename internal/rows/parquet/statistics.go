@@ -10,7 +10,7 @@ import (
 // maxBound is the length of the longest value that goes into the footer.
 const maxBound = 256
 
-// bounds are the least and greatest value of a chunk, by which readers skip row groups.
+// `bounds` holds the least and greatest values of a chunk. Readers use them to skip row groups.
 type bounds struct {
 	least, greatest []byte // nil before the first value
 	unusable        bool   // a value is NaN or too long

@@ -20,7 +20,7 @@ var zstdDecoder = sync.OnceValue(func() *zstd.Decoder {
 	return d
 })
 
-// unpack fills dst exactly, and never takes more memory than that.
+// `unpack` decompresses src so that it fills dst exactly, and never uses more memory than that.
 func unpack(codec format.CompressionCodec, dst, src []byte) {
 	if len(dst) == 0 {
 		return
@@ -76,7 +76,8 @@ func readToEnd(r io.Reader, dst []byte) (int, error) {
 	return n + 1, err
 }
 
-// unpackHadoop reports whether src was LZ4 blocks in Hadoop's frames. Writers differ on whether the old codec has them.
+// unpackHadoop decompresses src as LZ4 blocks in Hadoop's framing, and reports whether src had that form. Writers disagree on
+// whether the old codec uses this framing.
 func unpackHadoop(dst, src []byte) bool {
 	for len(src) >= 8 {
 		size, packed := int(binary.BigEndian.Uint32(src)), int(binary.BigEndian.Uint32(src[4:]))

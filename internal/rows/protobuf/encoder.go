@@ -17,7 +17,8 @@ type encoder struct {
 	binders map[protoreflect.FullName]*rows.Binder
 }
 
-// Encoder returns a function that converts rows to payloads of the named message, or of the first one.
+// Encoder returns a function that converts rows to payloads of the named message, or of the schema's first message if `name` is
+// empty.
 func (s *Schema) Encoder(c *rows.Converter, name string) (rows.Transcoder, error) {
 	descriptor, path := s.find(s.File.Messages(), name)
 	if descriptor == nil {
@@ -47,7 +48,7 @@ func (s *Schema) Encoder(c *rows.Converter, name string) (rows.Transcoder, error
 	}, nil
 }
 
-// find returns a message and its indexes. The name may omit the package.
+// `find` returns the named message and its indexes. The name may omit the package.
 func (s *Schema) find(messages protoreflect.MessageDescriptors, name string) (protoreflect.MessageDescriptor, []int) {
 	for i, m := range s.countable(messages) {
 		if full := string(m.FullName()); name == "" || full == name || full == string(m.ParentFile().Package())+"."+name {

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// messageBytes and valueBytes are about what dynamicpb takes for a message and for any other value.
+	// messageBytes and valueBytes are the approximate numbers of bytes that dynamicpb uses for a message and for any other value.
 	messageBytes, valueBytes = 500, 50
-	// The constant harmless is the size up to which no payload can take much memory.
+	// `harmless` is the size up to which no payload can need much memory.
 	harmless = 64 << 10
 )
 
@@ -40,7 +40,7 @@ func checkFootprint(d protoreflect.MessageDescriptor, payload []byte) error {
 	return nil
 }
 
-// footprint estimates the memory of a decoded message. It stops at the first error, as decoding does.
+// `footprint` estimates the memory of a decoded message. It stops at the first error, as decoding does.
 func footprint(d protoreflect.MessageDescriptor, payload []byte, depth int) int64 {
 	size := int64(messageBytes)
 	for len(payload) > 0 && depth <= rows.MaxDepth {

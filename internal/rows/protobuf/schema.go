@@ -80,8 +80,8 @@ func Parse(s rows.SchemaText) (*Schema, error) {
 	return &Schema{file, notBase64 != nil}, err
 }
 
-// countable yields the messages with their indexes. The indexes refer to the registered form of the schema, and a schema registered
-// as text has no messages for map entries.
+// `countable` yields the messages with their indexes. The indexes refer to the registered form of the schema, and a schema
+// registered as text has no messages for map entries.
 func (s *Schema) countable(messages protoreflect.MessageDescriptors) iter.Seq2[int, protoreflect.MessageDescriptor] {
 	return func(yield func(int, protoreflect.MessageDescriptor) bool) {
 		index := 0
@@ -98,7 +98,8 @@ func (s *Schema) countable(messages protoreflect.MessageDescriptors) iter.Seq2[i
 	}
 }
 
-// rebuild returns a file with the runtime's descriptors. The compiler's descriptors recompute their features in every call.
+// `rebuild` returns a copy of the file that uses the runtime's descriptors. The compiler's descriptors recompute their features in
+// every call.
 func rebuild(file protoreflect.FileDescriptor, built *protoregistry.Files) (protoreflect.FileDescriptor, error) {
 	if known, err := built.FindFileByPath(file.Path()); err == nil {
 		return known, nil

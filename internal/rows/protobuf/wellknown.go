@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// form says how a well-known message appears in a row.
+// `form` says how a well-known message appears in a row.
 type form int
 
 const (

@@ -42,8 +42,9 @@ type Schema struct {
 	rows.SchemaText
 }
 
-// Client is safe for concurrent use, and caches nothing. Its methods fail with ErrNotFound, a *rows.Mismatch for a schema that is
-// refused or too large, or any other error while the registry is unreachable or refuses the login.
+// Client is a Schema Registry client. It is safe for concurrent use, and caches nothing. Its methods fail with ErrNotFound, or with
+// a *rows.Mismatch for a schema that is refused or too large. Any other error means that the registry is unreachable or refuses the
+// login.
 type Client struct {
 	settings Settings
 	env      Env
@@ -66,8 +67,8 @@ type reference struct {
 
 func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
 
-// ByID returns the schema with an id. Ids are unique only within a context, which the registry finds by the subject. A subject that names no
-// context need not have the schema.
+// ByID returns the schema with the given id. Ids are unique only within a context, which the registry determines from `subject`. If
+// `subject` names no context, it need not contain the schema.
 func (c *Client) ByID(ctx context.Context, id uint32, subject string) (Schema, error) {
 	path := fmt.Sprint("/schemas/ids/", id)
 	s, err := c.fetch(ctx, path+"?subject="+url.QueryEscape(subject), contextOf(subject))
@@ -85,7 +86,7 @@ func contextOf(subject string) string {
 	return ""
 }
 
-// ByGUID returns the schema with a GUID.
+// ByGUID returns the schema with the given GUID.
 func (c *Client) ByGUID(ctx context.Context, guid string) (Schema, error) {
 	s, err := c.fetch(ctx, "/schemas/guids/"+url.PathEscape(guid), "")
 	if errors.Is(err, errNoSuchPath) { // either the registry is older than GUIDs, or the URL is wrong
@@ -102,7 +103,7 @@ func (c *Client) Latest(ctx context.Context, subject string) (uint32, error) {
 	return d.ID, err
 }
 
-// Find returns the id of a schema in a subject. If the flag register is set, it adds the schema if the subject lacks it.
+// Find returns the id of a schema in a subject. If `register` is set and the subject lacks the schema, Find registers the schema.
 func (c *Client) Find(ctx context.Context, subject, schemaType, text string, register bool) (uint32, error) {
 	path := subjectPath(subject)
 	if register {
@@ -116,7 +117,8 @@ func (c *Client) Find(ctx context.Context, subject, schemaType, text string, reg
 	return d.ID, err
 }
 
-// fetch returns a schema with its references, whose subjects are in the context with this prefix unless they name one.
+// `fetch` returns a schema with its references. A reference whose subject names no context is looked up in the context that
+// `prefix` names.
 func (c *Client) fetch(ctx context.Context, path, prefix string) (Schema, error) {
 	d, err := c.call(ctx, path, nil)
 	s := Schema{Type: cmp.Or(d.Type, Avro), SchemaText: rows.SchemaText{Text: d.Schema}}
@@ -153,7 +155,7 @@ func (c *Client) follow(ctx context.Context, s *Schema, references []reference, 
 	return nil
 }
 
-// call sends a GET, or a POST if there is a body.
+// `call` sends a GET, or a POST if there is a body.
 func (c *Client) call(ctx context.Context, path string, body []byte) (d document, err error) {
 	method := http.MethodGet
 	if body != nil {
@@ -183,8 +185,8 @@ func (c *Client) call(ctx context.Context, path string, body []byte) (d document
 	return d, c.failure(response.StatusCode, d)
 }
 
-// failure converts an error response, based on the registry's own error codes. A 404 from a proxy or a wrong URL must not fail
-// records. It quotes only responses that come from a registry.
+// `failure` converts an error response to an error, based on the registry's own error codes. A 404 from a proxy or a wrong URL must
+// not fail records. The error quotes a response only if it comes from a registry.
 func (c *Client) failure(status int, d document) error {
 	switch {
 	case status == http.StatusOK && (d.Schema != "" || d.ID != 0):

@@ -30,7 +30,7 @@ type URL string
 
 func (u URL) String() string { return string(u) }
 
-// UnmarshalText validates an address. Its errors do not quote the text, which may have a password.
+// UnmarshalText validates an address. Its errors do not quote the text, which may contain a password.
 func (u *URL) UnmarshalText(text []byte) error {
 	parsed, err := url.Parse(strings.TrimSpace(string(text)))
 	ports := map[string]string{"http": "80", "https": "443"}
@@ -50,7 +50,7 @@ type Secret string
 
 var secretReference = regexp.MustCompile(`^(\$\{(env|file):[^}]+\})?$`)
 
-// UnmarshalText refuses the secret itself, because properties are stored and shown.
+// UnmarshalText accepts only a reference and refuses a literal secret, because properties are stored and shown.
 func (s *Secret) UnmarshalText(text []byte) error {
 	*s = Secret(text)
 	if !secretReference.Match(text) {
@@ -59,7 +59,7 @@ func (s *Secret) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Env is a client's only way to sockets and secrets.
+// Env provides a client's only access to sockets and secrets.
 type Env struct {
 	HTTP *http.Client
 	// Resolve replaces the references to secrets in properties. It is called for each request.

@@ -1,4 +1,4 @@
-"""Prints the values of independent readers as rows. Scripts of rowstest.Python import this module."""
+"""Prints the values that independent readers return, in row notation. Scripts that rowstest.Python runs import this module."""
 
 import base64
 import datetime
@@ -11,7 +11,7 @@ from typing import Any
 
 
 def row_form(value: Any) -> Any:
-    """Returns a Python value in the form that it has in a row."""
+    """Converts a Python value to its row form."""
     match value:
         case dict():
             return {row_form(k): row_form(v) for k, v in value.items()}

@@ -11,13 +11,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// DateSettings are the properties of the sources that read dates in other spellings than ISO 8601.
+// DateSettings are the properties of the sources that read dates in formats other than ISO 8601.
 type DateSettings struct {
 	DateOrder string `key:"date-order" choices:"DMY,MDY,YMD" doc:"The order of day, month and year in a date such as 01/02/2026."`
 }
 
 var (
-	// datePattern has the first part of a date, its separator, the other two parts, and the time.
+	// datePattern captures the first part of a date, its separator, the other two parts, and the time.
 	datePattern = regexp.MustCompile(`(?i)^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?` +
 		`(\d{1,4}|[a-z]{3,9})(?:st|nd|rd|th)?([-/. ]) ?(\d{1,2}|[a-z]{3,9})(?:st|nd|rd|th)?[-/., ] ?(\d{1,4})(?:(?:T|,? +)(.+))?$`)
 	compactDate  = regexp.MustCompile(`^((?:19|20)\d\d)()(\d\d)(\d\d)(?:[T ](.+))?$`)
@@ -28,7 +28,7 @@ var (
 	errNumberAsDate  = rows.Reject("expected a date or time, got a number, whose unit is unknown; format the cells as dates, or declare a column of numbers")
 )
 
-// DateOrderOf returns the order that the dates with a day above 12 agree on, or "".
+// DateOrderOf infers the date order from the dates whose day is above 12. It returns "" unless those dates agree on an order.
 func DateOrderOf(cells []string) string {
 	var dayFirst, monthFirst bool
 	for _, cell := range cells {
@@ -49,7 +49,7 @@ func DateOrderOf(cells []string) string {
 	return "MDY"
 }
 
-// number returns the value of digits, or 0.
+// `number` parses a string of digits, or returns 0.
 func number(digits string) int {
 	n, _ := strconv.Atoi(digits)
 	return n
@@ -65,8 +65,8 @@ func monthNamed(name string) int {
 	return 0
 }
 
-// ISO returns a date or time of the given kind in the spelling of ISO 8601, or else unchanged. The parameter found is the result of
-// DateOrderOf for its column.
+// ISO rewrites a date or time of the given kind in ISO 8601, or else returns s unchanged. `found` is the result of DateOrderOf for
+// the value's column.
 func (d DateSettings) ISO(s string, kind rows.Kind, found string) (string, error) {
 	if kind == rows.Time {
 		return isoClock(s), nil

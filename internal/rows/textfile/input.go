@@ -1,4 +1,4 @@
-// Package textfile reads and writes the bytes below the text formats: compression, encodings, lines and positions.
+// Package textfile implements the byte-level layer of the text formats: compression, encodings, lines and positions.
 package textfile
 
 import (
@@ -19,7 +19,7 @@ const (
 	keptOfOversized = 64 << 10
 )
 
-// Input is a window on the unpacked UTF-8 text of a file. It has every method of rows.Reader except Next.
+// Input is a sliding window over the decompressed UTF-8 text of a file. It has every method of rows.Reader except Next.
 type Input struct {
 	Data []byte // text that has been read but not consumed
 	EOF  bool   // nothing follows Data
@@ -33,7 +33,7 @@ type Input struct {
 	line   int64 // where the last record began
 }
 
-// Open returns an Input whose Data has the start of the text.
+// Open returns an Input whose Data holds the start of the text.
 func Open(f rows.File, s ReadSettings) (*Input, error) {
 	in := &Input{}
 	err := in.open(f, s.Encoding)
@@ -75,7 +75,7 @@ func (in *Input) More() error {
 	return nil
 }
 
-// grow resizes the buffer if necessary, and returns the part to fill. It reads little beyond a large record, so that Shrink has
+// `grow` resizes the buffer if necessary, and returns the part to fill. It reads little beyond a large record, so that Shrink has
 // little to keep.
 func (in *Input) grow(size int) ([]byte, error) {
 	in.large = in.large || len(in.Data) >= budget.LargeRecord
@@ -98,7 +98,7 @@ func (in *Input) grow(size int) ([]byte, error) {
 	return in.buffer[:fill], nil
 }
 
-// The function beyond returns how many more bytes to read, given the number of bytes of a large record that are already read.
+// `beyond` returns how many more bytes to read, given the number of bytes of a large record that are already read.
 func beyond(known int) int { return max(blockSize, known/8) }
 
 // Shrink gives back the memory of a large record that has been consumed. If it reports true, the caller must drop its own buffers too.
@@ -120,7 +120,7 @@ func (in *Input) Take(n, lines int) []byte {
 	return record
 }
 
-// Line consumes a line and returns it without its end. A line above the limit is a *rows.FailedRecord.
+// Line consumes a line and returns it without its line ending. A line above the size limit causes a *rows.FailedRecord.
 func (in *Input) Line() ([]byte, error) {
 	var oversized []byte
 	for {
@@ -187,7 +187,7 @@ func CountLines(text []byte) int {
 	return n
 }
 
-// Result returns the row that was made of the last record, or the record's failure.
+// Result returns the row that was built from the last record, or the record's failure.
 func (in *Input) Result(record, row []byte, err error) ([]byte, error) {
 	switch {
 	case in.transcoded && bytes.Contains(record, []byte("\uFFFD")): // decoders replace invalid bytes silently
@@ -211,7 +211,7 @@ func (in *Input) Failed(record []byte, err error) error {
 	return &rows.FailedRecord{Place: in.Place(), Raw: slices.Clone(bytes.TrimRight(record, "\r\n")), Err: err}
 }
 
-// Resume moves forward to a position, if there is one. Packed or transcoded text is read up to there.
+// Resume moves forward to the given position, if there is one. Compressed or transcoded text has to be read up to that position.
 func (in *Input) Resume(position []byte) error {
 	offset, lines := in.offset, in.lines
 	if err := rows.ParsePosition(position, &offset, &lines); err != nil || offset <= in.offset {

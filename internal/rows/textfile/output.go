@@ -12,13 +12,13 @@ type WriteSettings struct {
 	Compression string `key:"compression" default:"none" choices:"none,gzip,zstd" doc:"How text files are compressed."`
 }
 
-// Extension returns the ending that the compression adds to a file's name.
+// Extension returns the extension that the compression adds to a file's name.
 func (s WriteSettings) Extension() string {
 	return map[string]string{"gzip": ".gz", "zstd": ".zst"}[s.Compression]
 }
 
-// NewWriter returns a writer of the header, and of the lines that appendLine makes of rows with the converter.
-// Each block becomes a gzip member or zstd frame of its own, so an open file holds no compressor.
+// NewWriter returns a writer that writes `header`, followed by the line that appendLine produces for each row using c. Each block
+// becomes a separate gzip member or zstd frame, so an open file holds no compressor.
 func (s WriteSettings) NewWriter(w io.Writer, c *rows.Converter, header []byte, appendLine rows.Normalizer) rows.Writer {
 	out := &output{w: w, converter: c, appendLine: appendLine, block: header}
 	if s.Extension() != "" {

@@ -36,7 +36,7 @@ func (e *Encoding) UnmarshalText(name []byte) (err error) {
 	return nil
 }
 
-// maxWindow is the limit that the zstd command also has by default.
+// maxWindow is the largest zstd window size. It matches the zstd command's default limit.
 const maxWindow = 128 << 20
 
 var (
@@ -52,7 +52,7 @@ var (
 		{"\xff\xfe", utf16LE}, {"\xfe\xff", utf16BE}, {"\xef\xbb\xbf", unicode.UTF8},
 	}
 
-	// notText has the first bytes of files that people mistake for text.
+	// notText lists the first bytes of files that people mistake for text.
 	notText = map[string]string{
 		"PAR1\x15":         "a Parquet file; set format to parquet",
 		"PK\x03\x04":       "a ZIP archive or an Excel workbook; unpack it, or save it as CSV",
@@ -62,7 +62,7 @@ var (
 	}
 )
 
-// sequence reads a file in order, and remembers its error so that an outage is not taken for damage.
+// `sequence` reads a file in order. It remembers any read error, so that an outage is not mistaken for damage.
 type sequence struct {
 	rows.File
 	next int64
@@ -84,7 +84,7 @@ func (s *sequence) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// stream unpacks and transcodes a file.
+// `stream` decompresses and transcodes a file.
 type stream struct {
 	file       sequence
 	raw        *bufio.Reader
@@ -125,7 +125,7 @@ func (s *stream) open(f rows.File, declared Encoding) error {
 	return err
 }
 
-// window returns the memory that unpacking the first frame of a zstd file takes, or 0 for any other file.
+// `window` returns the number of bytes needed to decompress the first frame of a zstd file, or 0 for any other file.
 func (s *stream) window() int64 {
 	var h zstd.Header
 	start, _ := s.raw.Peek(zstd.HeaderMaxSize) // s.file keeps the error
@@ -180,7 +180,7 @@ func detectEncoding(start []byte, declared encoding.Encoding) (found encoding.En
 	return unicode.UTF8, 0
 }
 
-// direct reports whether the text is the file's own bytes, so that seek works.
+// `direct` reports whether the text is the file's own bytes, so that seek works.
 func (s *stream) direct() bool { return s.unpacker == nil && !s.transcoded }
 
 func (s *stream) seek(offset int64) {

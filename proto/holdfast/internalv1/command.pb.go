@@ -787,8 +787,8 @@ func (x *Flush) GetDivide() bool {
 	return false
 }
 
-// Ready consumes a sequence number like a flush. If its checkpoint is pending and the subtask has not acked it, Ready
-// is the ack, and marks the state that the checkpoint contains.
+// Ready consumes a sequence number, as a flush does. If the named checkpoint is pending and the subtask has not acked
+// it, Ready serves as the ack, and marks the state that the checkpoint contains.
 type Ready struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
@@ -797,17 +797,17 @@ type Ready struct {
 	CheckpointId uint64                 `protobuf:"varint,4,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	Positions    []*v1.Position         `protobuf:"bytes,5,rep,name=positions,proto3" json:"positions,omitempty"`
 	TimeMs       int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// What the host measured. For display only.
+	// The checkpoint timings that the state host measured. For display only.
 	Times *v1.SubtaskCheckpointTimes `protobuf:"bytes,7,opt,name=times,proto3" json:"times,omitempty"`
 	// The operator state, inline. Empty if the job has none.
 	Handles []*v1.StateHandle `protobuf:"bytes,8,rep,name=handles,proto3" json:"handles,omitempty"`
-	// The subtask cannot take part: the checkpoint is aborted with this reason.
+	// Set if the subtask cannot take part in the checkpoint, which is then aborted with this reason.
 	Declined *v1.Error `protobuf:"bytes,9,opt,name=declined,proto3" json:"declined,omitempty"`
-	// As in FailSubtask, for the restart that too many failed checkpoints cause.
+	// The backoff jitter, as in FailSubtask. Used if too many failed checkpoints cause a restart.
 	Jitter float64 `protobuf:"fixed64,10,opt,name=jitter,proto3" json:"jitter,omitempty"`
-	// As in CheckpointReady. From cluster version 6 on.
+	// The key types of the subtask's state, as in CheckpointReady. From cluster version 6 on.
 	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// The counts from the start of the attempt to the barrier. From cluster version 8 on.
+	// The operators' counters from the start of the attempt to the barrier. From cluster version 8 on.
 	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -935,9 +935,9 @@ type AckCheckpoint struct {
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	Positions    []*v1.Position         `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
-	// These handles follow those in the preceding AckPart entries.
+	// The state handles that follow those in the preceding AckPart entries.
 	Handles []*v1.StateHandle `protobuf:"bytes,5,rep,name=handles,proto3" json:"handles,omitempty"`
-	// Number of AckPart entries that came before it.
+	// The number of AckPart entries that preceded this ack.
 	Parts uint32 `protobuf:"varint,6,opt,name=parts,proto3" json:"parts,omitempty"`
 	// The completed checkpoint whose files this ack shares, or 0.
 	BaseCheckpointId uint64                     `protobuf:"varint,7,opt,name=base_checkpoint_id,json=baseCheckpointId,proto3" json:"base_checkpoint_id,omitempty"`
@@ -950,7 +950,7 @@ type AckCheckpoint struct {
 	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
 	// As in Ready.
 	Totals []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
-	// Handles that repeat those of the base, in rising order. They are left out of handles.
+	// Runs of handles that are the same as in the base checkpoint, in ascending order. They are omitted from `handles`.
 	Runs          []*HandleRun `protobuf:"bytes,80,rep,name=runs,proto3" json:"runs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1091,12 +1091,12 @@ func (x *AckCheckpoint) GetRuns() []*HandleRun {
 	return nil
 }
 
-// HandleRun stands for consecutive handles of an ack's base.
+// HandleRun refers to consecutive handles in an ack's base checkpoint.
 type HandleRun struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The position of the run's first handle among all handles of the ack.
 	At uint32 `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
-	// The position of that handle among the state backend's handles in the base.
+	// The position of the run's first handle among the state backend's handles in the base checkpoint.
 	From          uint32 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
 	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1162,8 +1162,8 @@ type AckPart struct {
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	Part         uint32                 `protobuf:"varint,4,opt,name=part,proto3" json:"part,omitempty"`
-	// A large inline handle may be split. It continues in the first handle of the next part or of the ack, under the same
-	// name.
+	// The handles in this part. A large inline handle may be split, and then continues in the first handle of the next
+	// part or of the ack, under the same name.
 	Handles       []*v1.StateHandle `protobuf:"bytes,5,rep,name=handles,proto3" json:"handles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1241,10 +1241,10 @@ type AckOutput struct {
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// Parts are numbered from 0. A large inline content may be split; it continues in the first output of the next part,
-	// for the same sink.
+	// The number of this part, from 0. A large inline content may be split; it continues in the first output of the next
+	// part, for the same sink.
 	Part uint32 `protobuf:"varint,4,opt,name=part,proto3" json:"part,omitempty"`
-	// One for each such sink of the chain, in the order of the specification.
+	// One output for each EXACTLY_ONCE sink of the chain, in the order of the specification.
 	Outputs       []*SinkOutputHandle `protobuf:"bytes,5,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	Last          bool                `protobuf:"varint,6,opt,name=last,proto3" json:"last,omitempty"`
 	TimeMs        int64               `protobuf:"varint,7,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
@@ -1335,9 +1335,9 @@ type SinkOutputHandle struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Records     uint64                 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
-	// Its format is "sink-output", its name the operator's uid.
+	// The sink's output. The handle's format is "sink-output", and its name is the operator's uid.
 	Content *v1.StateHandle `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
-	// The data time that the subtask had passed at the cut. From cluster version 9 on.
+	// The data time that the subtask had passed at the checkpoint's barrier. From cluster version 9 on.
 	WatermarkMs   *int64 `protobuf:"zigzag64,4,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1401,8 +1401,8 @@ func (x *SinkOutputHandle) GetWatermarkMs() int64 {
 	return 0
 }
 
-// AssignPublishers gives sinks of one job to processes of nodes. Each target is applied
-// only if the token of the sink is still the one the proposer saw.
+// AssignPublishers assigns a job's sinks to node processes. Each target is applied only if the token of the sink is
+// still the one the proposer saw.
 type AssignPublishers struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	JobId   string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -1541,7 +1541,7 @@ func (x *PublisherTarget) GetIncarnation() string {
 	return ""
 }
 
-// RecordSink is what a publisher found or did.
+// RecordSink records what a sink's publisher found or did.
 type RecordSink struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	JobId  string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -1557,9 +1557,10 @@ type RecordSink struct {
 	//	*RecordSink_Packed
 	What   isRecordSink_What `protobuf_oneof:"what"`
 	TimeMs int64             `protobuf:"varint,8,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// With published, if that unit is inside a pack: its sequence_sha256.
+	// The sequence_sha256 of the unit that `published` names. Set only if that unit is inside a pack.
 	PublishedSequenceSha256 []byte `protobuf:"bytes,10,opt,name=published_sequence_sha256,json=publishedSequenceSha256,proto3" json:"published_sequence_sha256,omitempty"`
-	// With published: the rows that were set aside, and the fields without a column that were dropped.
+	// Set together with `published`: the number of rejected rows, and the number of fields that were dropped because they
+	// have no column.
 	RejectedRows  uint64 `protobuf:"varint,11,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"`
 	DroppedFields uint64 `protobuf:"varint,12,opt,name=dropped_fields,json=droppedFields,proto3" json:"dropped_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1702,18 +1703,17 @@ type isRecordSink_What interface {
 }
 
 type RecordSink_Opened struct {
-	// The sink's initial marker is written.
+	// Set once the sink's initial marker has been written.
 	Opened bool `protobuf:"varint,4,opt,name=opened,proto3,oneof"`
 }
 
 type RecordSink_Published struct {
-	// The marker of this checkpoint is written or was read: everything up to it is
-	// published.
+	// The checkpoint whose marker the publisher wrote or read. All output up to that checkpoint is published.
 	Published uint64 `protobuf:"varint,5,opt,name=published,proto3,oneof"`
 }
 
 type RecordSink_Closed struct {
-	// The marker that closes the sink is written.
+	// Set once the marker that closes the sink has been written.
 	Closed bool `protobuf:"varint,6,opt,name=closed,proto3,oneof"`
 }
 
@@ -1723,7 +1723,7 @@ type RecordSink_Problem struct {
 }
 
 type RecordSink_Packed struct {
-	// This pack replaces the entries that it covers. From cluster version 9 on, like the fields after time_ms.
+	// A pack that replaces the output units that it covers. From cluster version 9 on, like the fields after time_ms.
 	Packed *v1.OutputUnit `protobuf:"bytes,9,opt,name=packed,proto3,oneof"`
 }
 
@@ -1814,8 +1814,7 @@ func (x *ResolveSink) GetTimeMs() int64 {
 	return 0
 }
 
-// RedirectSink gives a sink other topics or other properties. It came with cluster
-// version 3.
+// RedirectSink changes a sink's topics or properties. From cluster version 3 on.
 type RedirectSink struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	JobId  string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -1902,7 +1901,7 @@ func (x *RedirectSink) GetTimeMs() int64 {
 	return 0
 }
 
-// DiscardOutput gives up output that is not published. It came with cluster version 3.
+// DiscardOutput discards unpublished output. From cluster version 3 on.
 type DiscardOutput struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	JobId  string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -2068,14 +2067,14 @@ func (x *LoadState) GetLast() bool {
 	return false
 }
 
-// FilesDeleted records that files whose deletion an earlier entry decided are gone.
+// FilesDeleted records that files have been deleted, as an earlier entry requested.
 type FilesDeleted struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Files []string               `protobuf:"bytes,2,rep,name=files,proto3" json:"files,omitempty"`
-	// The whole directory of the job is gone, and every file with it.
+	// Set if the job's whole directory has been deleted, with all its files.
 	Directory bool `protobuf:"varint,3,opt,name=directory,proto3" json:"directory,omitempty"`
-	// The snapshot that the job was restored from, and claimed, is gone.
+	// Set if the claimed snapshot that the job was restored from has been deleted.
 	Restored bool `protobuf:"varint,4,opt,name=restored,proto3" json:"restored,omitempty"`
 	// The managed topics of the job are deleted, or are kept permanently. From cluster version 6 on.
 	Topics        bool `protobuf:"varint,60,opt,name=topics,proto3" json:"topics,omitempty"`
@@ -2148,8 +2147,7 @@ func (x *FilesDeleted) GetTopics() bool {
 	return false
 }
 
-// RecordExport records that the _metadata of a checkpoint, or a savepoint, is
-// written, or why it could not be.
+// RecordExport records that a savepoint or a checkpoint's _metadata has been written, or why writing failed.
 type RecordExport struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	JobId        string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -2235,15 +2233,14 @@ func (x *RecordExport) GetTimeMs() int64 {
 	return 0
 }
 
-// LoseHost records that a process of a node is gone with the working state of the
-// subtasks that it had.
+// LoseHost records that a node's process is gone, and that the working state of its subtasks is lost.
 type LoseHost struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	NodeId      string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Incarnation string                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Error       *v1.Error              `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	TimeMs      int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Homes that were created at a higher log index are not affected.
+	// A log index. Subtasks whose working state was placed on the host at a higher index are not affected.
 	Through       uint64 `protobuf:"varint,5,opt,name=through,proto3" json:"through,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2435,8 +2432,8 @@ func (x *Finish) GetTotals() []*v1.OperatorTotals {
 	return nil
 }
 
-// Assign gives subtasks of one job to streams. Each target is applied only if
-// the subtask's token is still the one the proposer saw.
+// Assign assigns a job's subtasks to streams. Each target is applied only if the subtask's token is still the one the
+// proposer saw.
 type Assign struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -2804,7 +2801,7 @@ type AbortCheckpoint struct {
 	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	Reason       *v1.Error              `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	TimeMs       int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// As in FailSubtask, for the restart that too many failed checkpoints cause.
+	// The backoff jitter, as in FailSubtask. Used if too many failed checkpoints cause a restart.
 	Jitter        float64 `protobuf:"fixed64,5,opt,name=jitter,proto3" json:"jitter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2879,32 +2876,32 @@ type SubmitJob struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Spec         *v1.JobSpec            `protobuf:"bytes,1,opt,name=spec,proto3" json:"spec,omitempty"`
 	SubmissionId string                 `protobuf:"bytes,2,opt,name=submission_id,json=submissionId,proto3" json:"submission_id,omitempty"`
-	// Random 128 bits in hexadecimal, chosen by the proposer; used only if the
-	// entry makes the job.
+	// The new job's id: 128 random bits in hexadecimal, chosen by the proposer. Used only if the entry creates the job.
 	JobId   string   `protobuf:"bytes,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	TimeMs  int64    `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Restore *Restore `protobuf:"bytes,5,opt,name=restore,proto3" json:"restore,omitempty"`
 	// The cluster version by whose rules the proposer normalized the specification. Below 2, each node normalizes it when
 	// it applies the entry.
 	SpecVersion uint32 `protobuf:"varint,6,opt,name=spec_version,json=specVersion,proto3" json:"spec_version,omitempty"`
-	// As in SubmitRequest. From cluster version 4 on.
+	// The program's release, as in SubmitRequest. From cluster version 4 on.
 	Release            string   `protobuf:"bytes,7,opt,name=release,proto3" json:"release,omitempty"`
 	ReplacesGeneration uint32   `protobuf:"varint,8,opt,name=replaces_generation,json=replacesGeneration,proto3" json:"replaces_generation,omitempty"`
 	Fresh              bool     `protobuf:"varint,9,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	DroppedStates      []string `protobuf:"bytes,10,rep,name=dropped_states,json=droppedStates,proto3" json:"dropped_states,omitempty"`
 	// A description, for the user, of how the specification differs from that of the live job that the proposer saw.
 	Difference string `protobuf:"bytes,11,opt,name=difference,proto3" json:"difference,omitempty"`
-	// The id of that live job, or empty if there was none. A new version is accepted only if that job is still the active
-	// one.
+	// The id of the live job that the proposer compared the specification with, or empty if there was none. A new version
+	// is accepted only if that job is still the active one.
 	ComparedJobId string `protobuf:"bytes,12,opt,name=compared_job_id,json=comparedJobId,proto3" json:"compared_job_id,omitempty"`
-	// Why the submission cannot continue from that job's state. This is the answer if the submission is a new version.
+	// Why the submission cannot continue from the live job's state. This error is returned if the submission is a new
+	// version.
 	Unfit *v1.Error `protobuf:"bytes,13,opt,name=unfit,proto3" json:"unfit,omitempty"`
 	// As in SubmitRequest.
 	StandsBy bool `protobuf:"varint,14,opt,name=stands_by,json=standsBy,proto3" json:"stands_by,omitempty"`
 	// As in SubmitRequest. From cluster version 6 on.
 	OwnParallelism []string `protobuf:"bytes,30,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
-	// Why the caller may not take over a job. This is the answer if the submission is a new version. From cluster version
-	// 7 on.
+	// Why the caller may not take over a job. This error is returned if the submission is a new version. From cluster
+	// version 7 on.
 	NoTakeOver *v1.Error `protobuf:"bytes,40,opt,name=no_take_over,json=noTakeOver,proto3" json:"no_take_over,omitempty"`
 	// The submitting user, or empty without authentication. From cluster version 8 on.
 	User          string `protobuf:"bytes,50,opt,name=user,proto3" json:"user,omitempty"`
@@ -3069,7 +3066,8 @@ type TakeOver struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The active generation.
 	ReplacesJobId string `protobuf:"bytes,2,opt,name=replaces_job_id,json=replacesJobId,proto3" json:"replaces_job_id,omitempty"`
-	// Its newest completed checkpoint, as the proposer saw it. The command applies only if that is still the newest.
+	// The newest completed checkpoint of the replaced job, as the proposer saw it. The command applies only if that
+	// checkpoint is still the newest.
 	CheckpointId  uint64 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	TimeMs        int64  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3134,7 +3132,7 @@ func (x *TakeOver) GetTimeMs() int64 {
 	return 0
 }
 
-// Rollback makes a candidate that has the program of an earlier generation.
+// Rollback creates a candidate that runs the program of an earlier generation.
 type Rollback struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	JobId        string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -3229,7 +3227,7 @@ func (x *Rollback) GetReason() *v1.Error {
 	return nil
 }
 
-// RescaleJob makes a candidate that has the program of a job at another parallelism. From cluster version 6 on.
+// RescaleJob creates a candidate that runs a job's program at a different parallelism. From cluster version 6 on.
 type RescaleJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The active job, as the proposer saw it.
@@ -3377,7 +3375,7 @@ func (x *LockJob) GetTimeMs() int64 {
 	return 0
 }
 
-// GiveUpCandidate drops a candidate that has no process any more.
+// GiveUpCandidate drops a candidate job whose processes are all gone.
 type GiveUpCandidate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -3509,8 +3507,8 @@ func (x *MarkUnattended) GetRunningMs() int64 {
 	return 0
 }
 
-// SeekSource moves a source. A running job stops at a checkpoint, whose positions are replaced by the new ones. For a
-// job that is not running, the positions of its next restore point are replaced.
+// SeekSource changes a source's read positions. A running job stops at a checkpoint, whose positions are replaced by
+// the new ones. For a job that is not running, the positions of its next restore point are replaced.
 type SeekSource struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	JobId     string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -3681,7 +3679,7 @@ type Restore struct {
 	// The counters and the discarded windows of the snapshot's operators. From cluster version 8 on.
 	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	ClosedWindows []*v1.ClosedWindows  `protobuf:"bytes,71,rep,name=closed_windows,json=closedWindows,proto3" json:"closed_windows,omitempty"`
-	// From cluster version 11 on.
+	// The restored snapshot's `readings`. From cluster version 11 on.
 	Readings      []*v1.Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3821,7 +3819,7 @@ type RestoredTime struct {
 	WatermarkMs int64                  `protobuf:"zigzag64,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
 	// Absent: as watermark_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,3,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// As in OperatorSnapshot. From cluster version 8 on.
+	// The time that the operator had reached, as in OperatorSnapshot. From cluster version 8 on.
 	Reached       *v1.ReachedTime `protobuf:"bytes,4,opt,name=reached,proto3" json:"reached,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4104,7 +4102,8 @@ type RecordSplits struct {
 	TimeMs      int64                  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// Set if these splits were found in addition to the recorded ones.
 	Added bool `protobuf:"varint,6,opt,name=added,proto3" json:"added,omitempty"`
-	// Recorded even if another answer was first. From cluster version 8 on.
+	// The topics that were created. They are recorded even if another discovery result arrived first. From cluster
+	// version 8 on.
 	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,7,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4189,7 +4188,7 @@ func (x *RecordSplits) GetCreatedTopics() []*v1.CreatedTopic {
 	return nil
 }
 
-// FailSubtask reports a failure of an attempt; it counts once for a token.
+// FailSubtask reports that an attempt failed. Only one failure is counted for each fencing token.
 type FailSubtask struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
@@ -4297,8 +4296,8 @@ type LoseSubtask struct {
 	GivenUp bool `protobuf:"varint,5,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
 	// As in FailSubtask.
 	InHand *v1.RecordPlace `protobuf:"bytes,6,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
-	// The process ended without being asked to, and its host is alive. The loss counts against the record that it was
-	// processing.
+	// Set if the process ended unexpectedly while its host is alive. The loss counts against the record that the process
+	// was working on.
 	Died bool `protobuf:"varint,7,opt,name=died,proto3" json:"died,omitempty"`
 	// Other subtasks of the region whose processes are also gone. Their current records count too; all other fields apply
 	// to them as well.
@@ -4478,13 +4477,13 @@ type RegisterNode struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	ClientAddress string                 `protobuf:"bytes,3,opt,name=client_address,json=clientAddress,proto3" json:"client_address,omitempty"`
 	Version       string                 `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
-	// The cluster versions that the node supports, both included.
+	// The range of cluster versions that the node supports, inclusive.
 	MinClusterVersion uint32 `protobuf:"varint,5,opt,name=min_cluster_version,json=minClusterVersion,proto3" json:"min_cluster_version,omitempty"`
 	MaxClusterVersion uint32 `protobuf:"varint,6,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	// A random id of the node's process. When a new incarnation registers, the state in the old process's memory counts
 	// as lost.
 	Incarnation string `protobuf:"bytes,7,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	// Names of the state backends that it has.
+	// The names of the state backends that the node supports.
 	StateBackends []string `protobuf:"bytes,8,rep,name=state_backends,json=stateBackends,proto3" json:"state_backends,omitempty"`
 	// The incarnation in the node's record when this command was proposed. The command applies only if that is unchanged,
 	// so that a delayed entry of a dead process changes nothing.
@@ -4761,7 +4760,7 @@ type CommandResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Set if the command was refused or changed nothing.
 	Error *v1.Error `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
-	// Current values of the subtask, for Flush, Ready, Finish, ResumeSubtask.
+	// The subtask's current values. Returned for Flush, Ready, Finish and ResumeSubtask.
 	FencingToken uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Attempt      uint64 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	LastSeq      uint64 `protobuf:"varint,4,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
@@ -4862,7 +4861,7 @@ func (x *CommandResult) GetJobStatus() v1.JobStatus {
 	return v1.JobStatus(0)
 }
 
-// SetRules replaces the rules of access. From cluster version 7 on.
+// SetRules replaces the access rules. From cluster version 7 on.
 type SetRules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The new rules, with the revision that they replace. They apply only if that revision is still current.

@@ -71,7 +71,7 @@ type CopyHistoryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Oldest first.
 	Frames []*HistoryFrame `protobuf:"bytes,1,rep,name=frames,proto3" json:"frames,omitempty"`
-	// Further frames follow the last one.
+	// Set if more frames follow the last one in this response.
 	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -121,7 +121,7 @@ func (x *CopyHistoryResponse) GetMore() bool {
 	return false
 }
 
-// HistoryFrame has the samples that the leader took at one time.
+// HistoryFrame holds the samples that the leader took at one time.
 type HistoryFrame struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	TimeMs int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
@@ -180,7 +180,7 @@ type JoinRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	NodeId string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Where the other nodes reach it.
+	// The address at which the other nodes reach the agent.
 	PeerAddress   string `protobuf:"bytes,3,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -609,11 +609,11 @@ type ExchangeWatermark struct {
 	Idle   bool                   `protobuf:"varint,2,opt,name=idle,proto3" json:"idle,omitempty"`
 	// Absent: as time_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,3,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// The sender has been idle for a minute.
+	// Set if the sender has been idle for a minute.
 	Settled bool `protobuf:"varint,4,opt,name=settled,proto3" json:"settled,omitempty"`
 	// A table upstream of the sender has not been read yet.
 	Loading bool `protobuf:"varint,5,opt,name=loading,proto3" json:"loading,omitempty"`
-	// The sender has nothing that it could read.
+	// Set if the sender has no input that it could read.
 	Vacant        bool `protobuf:"varint,6,opt,name=vacant,proto3" json:"vacant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -743,7 +743,7 @@ func (x *ExchangeRecords) GetBatch() *v1.OutputBatch {
 	return nil
 }
 
-// ExchangeAnswer tells the sender's node that there is room for the frames after these.
+// ExchangeAnswer acknowledges frames, and tells the sender's node that there is room for more.
 type ExchangeAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -814,7 +814,7 @@ func (x *ExchangeAnswer) GetThrough() uint64 {
 
 type ProposeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the sender, unique on the stream.
+	// The request id. The sender chooses it, and it is unique on the stream.
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// A marshalled Command.
 	Command       []byte `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`
@@ -871,7 +871,7 @@ type ProposeResponse struct {
 	Id     uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Index  uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Result *CommandResult         `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
-	// Set if there is no result. Its outcome says whether the command may have been applied.
+	// Set if the command has no result. The error's `outcome` says whether the command may have been applied.
 	Error         *v1.Error `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -939,19 +939,20 @@ type ReportStreamsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	NodeId  string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Streams []*OperatorStream      `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
-	// Processes that a supervisor has reported as exited to this node. They are repeated for a while.
+	// Processes whose exit a supervisor has reported to this node. They are repeated in later reports for a while.
 	ExitedProcessIds []string `protobuf:"bytes,3,rep,name=exited_process_ids,json=exitedProcessIds,proto3" json:"exited_process_ids,omitempty"`
 	// RegisterNode.incarnation of the process that reports.
 	Incarnation string `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	// Jobs that should take a checkpoint early, because a subtask on this node has a lot of output since the last one.
+	// Jobs that should take a checkpoint early, because a subtask on this node has produced a lot of output since the
+	// last one.
 	FullOutputJobIds []string `protobuf:"bytes,5,rep,name=full_output_job_ids,json=fullOutputJobIds,proto3" json:"full_output_job_ids,omitempty"`
 	// Streams that their clients closed on their own, as a client does when its process is told to stop. They are
-	// repeated for a while.
+	// repeated in later reports for a while.
 	StoppedSessionIds []string `protobuf:"bytes,6,rep,name=stopped_session_ids,json=stoppedSessionIds,proto3" json:"stopped_session_ids,omitempty"`
-	// The node is about to stop: no stream should go there.
+	// Set if the node is about to stop, so no stream should be sent to it.
 	Draining bool `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
 	// The records that clients reported as current (Heartbeat.in_hand), including on streams that have ended. They are
-	// repeated for a while.
+	// repeated in later reports for a while.
 	InHand []*RecordInHand `protobuf:"bytes,8,rep,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
 	// Set by an agent: the slots that recently had a stream here. They may have left while there was no leader.
 	LatelyInstanceIds []string `protobuf:"bytes,60,rep,name=lately_instance_ids,json=latelyInstanceIds,proto3" json:"lately_instance_ids,omitempty"`
@@ -1061,7 +1062,7 @@ func (x *ReportStreamsRequest) GetMemoryWarning() *MemoryWarning {
 	return nil
 }
 
-// RecordInHand is the record that the attempt of a stream took last.
+// RecordInHand is the record that a stream's attempt most recently started to process.
 type RecordInHand struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SessionId    string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
@@ -1139,17 +1140,18 @@ type OperatorStream struct {
 	InstanceId   string                 `protobuf:"bytes,4,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
 	ProcessId    string                 `protobuf:"bytes,5,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
 	// The token of the stream's attempt if it has reached the end of its input, otherwise 0. The attempt finishes with
-	// the first completed checkpoint whose id is above the next field.
+	// the first completed checkpoint whose id is above end_of_input_after.
 	EndOfInputToken uint64 `protobuf:"varint,6,opt,name=end_of_input_token,json=endOfInputToken,proto3" json:"end_of_input_token,omitempty"`
 	EndOfInputAfter uint64 `protobuf:"varint,7,opt,name=end_of_input_after,json=endOfInputAfter,proto3" json:"end_of_input_after,omitempty"`
 	// Hello.accepts_moves.
 	AcceptsMoves bool `protobuf:"varint,8,opt,name=accepts_moves,json=acceptsMoves,proto3" json:"accepts_moves,omitempty"`
-	// When the client was given the attempt with this token, by the clock of the host.
+	// An attempt's token, and the time at which the client was given that attempt, by the host's clock.
 	BeganToken uint64 `protobuf:"varint,9,opt,name=began_token,json=beganToken,proto3" json:"began_token,omitempty"`
 	BeganMs    int64  `protobuf:"varint,10,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`
 	// Hello.accepts_edges.
 	AcceptsEdges bool `protobuf:"varint,11,opt,name=accepts_edges,json=acceptsEdges,proto3" json:"accepts_edges,omitempty"`
-	// Set only if it was measured since the last report. Otherwise the last value still applies.
+	// The stream's throughput. Set only if it was measured since the last report; otherwise the previous value still
+	// applies.
 	Flow *StreamFlow `protobuf:"bytes,12,opt,name=flow,proto3" json:"flow,omitempty"`
 	// Hello.client_name.
 	ClientName string `protobuf:"bytes,20,opt,name=client_name,json=clientName,proto3" json:"client_name,omitempty"`
@@ -1159,7 +1161,7 @@ type OperatorStream struct {
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
 	// Hello.accepts_time.
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
-	// Set for a source in an alignment group.
+	// The source's event time. Set only for a source in an alignment group.
 	Alignment *StreamAlignment `protobuf:"bytes,40,opt,name=alignment,proto3" json:"alignment,omitempty"`
 	// The StreamAgent.agent that a leader has sent for this stream.
 	Agent string `protobuf:"bytes,60,opt,name=agent,proto3" json:"agent,omitempty"`
@@ -1407,7 +1409,7 @@ func (x *StreamTransfer) GetTransfer() *v1.StateTransfer {
 type StreamAlignment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	// Absent if no other source should wait for this one.
+	// The source's event time. Absent if no other source should wait for this one.
 	TimeMs        *int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3,oneof" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1462,7 +1464,7 @@ func (x *StreamAlignment) GetTimeMs() int64 {
 type SlowestSource struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	SessionId string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
-	// The maximum value if there is no such source.
+	// The event time of the slowest source, or the maximum value if there is no such source.
 	TimeMs        int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1578,9 +1580,9 @@ type ReportStreamsResponse struct {
 	// The leader's applied index, or 0 from a leader of an older version. A host that has reached this index by its next
 	// report is caught up.
 	AppliedIndex uint64 `protobuf:"varint,1,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// Streams of the node that should be on another one.
+	// The streams of the reporting node that should move to another node.
 	Moves []*StreamMove `protobuf:"bytes,2,rep,name=moves,proto3" json:"moves,omitempty"`
-	// For the streams of the node that are in alignment groups.
+	// The slowest source for each of the node's streams that is in an alignment group.
 	Slowest []*SlowestSource `protobuf:"bytes,40,rep,name=slowest,proto3" json:"slowest,omitempty"`
 	// Streams of the node that belong to agents. The node repeats them in its reports, for the next leader.
 	Agents        []*StreamAgent `protobuf:"bytes,60,rep,name=agents,proto3" json:"agents,omitempty"`
@@ -1702,7 +1704,7 @@ func (x *StreamAgent) GetAgent() string {
 type StreamMove struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	SessionId string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
-	// The client address of the node to go to.
+	// The client address of the node that the stream should move to.
 	Address       string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1896,7 +1898,7 @@ func (x *ReadIndexRequest) GetNodeId() string {
 type ReadIndexResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// The asking node is in the newest configuration of the leader.
+	// Set if the calling node is in the leader's newest cluster configuration.
 	Member        bool `protobuf:"varint,2,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1950,20 +1952,20 @@ type ReadStateRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
 	StateId   uint32                 `protobuf:"varint,2,opt,name=state_id,json=stateId,proto3" json:"state_id,omitempty"`
-	// Set if and only if the subtask is co-partitioned and keys are asked for.
+	// The key group to read. Set if and only if the subtask is co-partitioned and the request names keys.
 	KeyGroup *uint32  `protobuf:"varint,3,opt,name=key_group,json=keyGroup,proto3,oneof" json:"key_group,omitempty"`
 	Keys     [][]byte `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
-	// Asks for a page that starts here, instead of for keys.
+	// If set, the request reads a page that starts at this position, instead of individual keys.
 	Page *StatePage `protobuf:"bytes,5,opt,name=page,proto3" json:"page,omitempty"`
-	// A completed checkpoint of the subtask's job; 0: the working state.
+	// The completed checkpoint to read, or 0 to read the working state.
 	CheckpointId uint64 `protobuf:"varint,6,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	// The node first applies the log up to this index.
 	LogIndex uint64 `protobuf:"varint,7,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With keys: the answer may leave out all other entries of their maps.
+	// When reading maps by key: the one map entry that is wanted. The answer may omit all other entries.
 	MapKey []byte `protobuf:"bytes,8,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
-	// With keys: expired values are returned too.
+	// When reading by key: also return expired values.
 	WithExpired bool `protobuf:"varint,9,opt,name=with_expired,json=withExpired,proto3" json:"with_expired,omitempty"`
-	// The read serves a query, and so stays within the share of the node that queries may use.
+	// Set if the read serves a query. The read is then limited to the share of the node's resources that queries may use.
 	Query         bool `protobuf:"varint,10,opt,name=query,proto3" json:"query,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2140,7 +2142,7 @@ func (x *StatePage) GetMaxBytes() uint32 {
 
 type ReadStateResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For keys, the values as a reader sees them. For a page, the values as they are stored.
+	// The rows read. A read by key returns the values as a reader sees them. A page returns them in stored form.
 	Rows []*StateRow `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
 	// For a page: where the next page begins.
 	NextKeyGroup uint32 `protobuf:"varint,2,opt,name=next_key_group,json=nextKeyGroup,proto3" json:"next_key_group,omitempty"`
@@ -2288,7 +2290,7 @@ func (x *StateRow) GetFound() bool {
 type CheckDirectoryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Url   string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
-	// The name of the file.
+	// The name of the marker file to look for.
 	Mark          string `protobuf:"bytes,2,opt,name=mark,proto3" json:"mark,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2340,9 +2342,9 @@ func (x *CheckDirectoryRequest) GetMark() string {
 
 type CheckDirectoryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Why the directory cannot be used there; empty if it can.
+	// Why the answering node cannot use the directory. Empty if it can.
 	Problem string `protobuf:"bytes,1,opt,name=problem,proto3" json:"problem,omitempty"`
-	// Asking again may help.
+	// Set if the problem is temporary, so that retrying may help.
 	Transient bool `protobuf:"varint,2,opt,name=transient,proto3" json:"transient,omitempty"`
 	// The name of the answering node, which the caller may not know yet.
 	NodeName      string `protobuf:"bytes,3,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
@@ -2463,9 +2465,9 @@ func (x *FindOffsetsRequest) GetTo() *v1.SeekTarget {
 
 type FindOffsetsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// No stream of the node has the source.
+	// Set if no stream on the node runs the source.
 	Absent bool `protobuf:"varint,1,opt,name=absent,proto3" json:"absent,omitempty"`
-	// The answer of the process.
+	// The offsets that the job's process found.
 	Found         *v1.SplitsFound `protobuf:"bytes,2,opt,name=found,proto3" json:"found,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2518,7 +2520,7 @@ func (x *FindOffsetsResponse) GetFound() *v1.SplitsFound {
 type InspectRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// Log lines and samples are kept by the job's name, so that they outlast its generations.
+	// The job's name. Log lines and samples are kept by name, so that they outlast the job's generations.
 	JobName string `protobuf:"bytes,2,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	// Types that are valid to be assigned to Wanted:
 	//
@@ -2782,7 +2784,7 @@ type ReadFileRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Sha256 []byte                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	Offset int64                  `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
-	// At most 1 MiB.
+	// The number of bytes to read, at most 1 MiB.
 	Length        uint32 `protobuf:"varint,3,opt,name=length,proto3" json:"length,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2839,7 +2841,7 @@ func (x *ReadFileRequest) GetLength() uint32 {
 	return 0
 }
 
-// ReadFileResponse has exactly the bytes that were asked for.
+// ReadFileResponse holds exactly the bytes that were asked for.
 type ReadFileResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
@@ -2892,7 +2894,7 @@ type WriteKeyedStateRequest struct {
 	SubtaskId    uint64                 `protobuf:"varint,3,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
 	// The savepoint's own directory.
 	Url string `protobuf:"bytes,4,opt,name=url,proto3" json:"url,omitempty"`
-	// The checkpoint is complete once this entry is applied.
+	// The log index at which the checkpoint is complete.
 	AppliedIndex  uint64 `protobuf:"varint,5,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2963,10 +2965,10 @@ func (x *WriteKeyedStateRequest) GetAppliedIndex() uint64 {
 	return 0
 }
 
-// WriteKeyedStateResponse is a sign of life, or the result.
+// WriteKeyedStateResponse is either an empty keepalive or the result.
 type WriteKeyedStateResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What was written, by the uid of the operator.
+	// The state snapshots that were written, by operator uid.
 	Snapshots     map[string]*v1.StateSnapshot `protobuf:"bytes,1,rep,name=snapshots,proto3" json:"snapshots,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

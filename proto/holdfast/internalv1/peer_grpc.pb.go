@@ -42,13 +42,13 @@ const (
 //
 // PeerService holds the calls between nodes, other than Raft's own.
 type PeerServiceClient interface {
-	// Propose puts commands into the log, in the order in which they come, and
-	// answers each. Only the leader applies; others answer NO_LEADER.
+	// Propose appends commands to the log in order of arrival, and answers each one. Only the leader accepts commands;
+	// other nodes answer NO_LEADER.
 	Propose(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ProposeRequest, ProposeResponse], error)
-	// ReportStreams tells the leader which operator streams a node hosts. Soft
-	// state: sent at each change, and at least once in a status interval.
+	// ReportStreams tells the leader which operator streams a node hosts. The report is soft state. It is sent on each
+	// change, and at least once per status interval.
 	ReportStreams(ctx context.Context, in *ReportStreamsRequest, opts ...grpc.CallOption) (*ReportStreamsResponse, error)
-	// StateHash answers with the hash taken when the entry at index was applied.
+	// StateHash returns the state hash that was taken when the log entry at `index` was applied.
 	StateHash(ctx context.Context, in *StateHashRequest, opts ...grpc.CallOption) (*StateHashResponse, error)
 	// ReadIndex returns the leader's applied index, after the leader has confirmed its leadership. It also says whether
 	// the calling node is a member.
@@ -74,11 +74,11 @@ type PeerServiceClient interface {
 	// Join adds an agent to the cluster as a non-voter. Any member accepts the call and forwards it to the leader. Safe
 	// to repeat.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
-	// AddAgent is Join on the leader.
+	// AddAgent is the leader's part of Join: it adds an agent to the cluster.
 	AddAgent(ctx context.Context, in *AddAgentRequest, opts ...grpc.CallOption) (*AddAgentResponse, error)
 	// RemoveAgent removes an agent that is about to stop. Only the leader answers. Safe to repeat.
 	RemoveAgent(ctx context.Context, in *RemoveAgentRequest, opts ...grpc.CallOption) (*RemoveAgentResponse, error)
-	// CopyHistory returns the samples of jobs that a voter has (stateserver/history/DESIGN.md).
+	// CopyHistory returns the job samples that a voter stores (stateserver/history/DESIGN.md).
 	CopyHistory(ctx context.Context, in *CopyHistoryRequest, opts ...grpc.CallOption) (*CopyHistoryResponse, error)
 }
 
@@ -261,13 +261,13 @@ func (c *peerServiceClient) CopyHistory(ctx context.Context, in *CopyHistoryRequ
 //
 // PeerService holds the calls between nodes, other than Raft's own.
 type PeerServiceServer interface {
-	// Propose puts commands into the log, in the order in which they come, and
-	// answers each. Only the leader applies; others answer NO_LEADER.
+	// Propose appends commands to the log in order of arrival, and answers each one. Only the leader accepts commands;
+	// other nodes answer NO_LEADER.
 	Propose(grpc.BidiStreamingServer[ProposeRequest, ProposeResponse]) error
-	// ReportStreams tells the leader which operator streams a node hosts. Soft
-	// state: sent at each change, and at least once in a status interval.
+	// ReportStreams tells the leader which operator streams a node hosts. The report is soft state. It is sent on each
+	// change, and at least once per status interval.
 	ReportStreams(context.Context, *ReportStreamsRequest) (*ReportStreamsResponse, error)
-	// StateHash answers with the hash taken when the entry at index was applied.
+	// StateHash returns the state hash that was taken when the log entry at `index` was applied.
 	StateHash(context.Context, *StateHashRequest) (*StateHashResponse, error)
 	// ReadIndex returns the leader's applied index, after the leader has confirmed its leadership. It also says whether
 	// the calling node is a member.
@@ -293,11 +293,11 @@ type PeerServiceServer interface {
 	// Join adds an agent to the cluster as a non-voter. Any member accepts the call and forwards it to the leader. Safe
 	// to repeat.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
-	// AddAgent is Join on the leader.
+	// AddAgent is the leader's part of Join: it adds an agent to the cluster.
 	AddAgent(context.Context, *AddAgentRequest) (*AddAgentResponse, error)
 	// RemoveAgent removes an agent that is about to stop. Only the leader answers. Safe to repeat.
 	RemoveAgent(context.Context, *RemoveAgentRequest) (*RemoveAgentResponse, error)
-	// CopyHistory returns the samples of jobs that a voter has (stateserver/history/DESIGN.md).
+	// CopyHistory returns the job samples that a voter stores (stateserver/history/DESIGN.md).
 	CopyHistory(context.Context, *CopyHistoryRequest) (*CopyHistoryResponse, error)
 	mustEmbedUnimplementedPeerServiceServer()
 }

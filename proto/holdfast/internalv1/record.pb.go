@@ -154,8 +154,8 @@ func (*Record_Request) isRecord_Record() {}
 
 func (*Record_EndedName) isRecord_Record() {}
 
-// EndedName is kept for the newest job of a name after its record is forgotten. It holds enough to refuse a repeated
-// submission. From cluster version 3 on.
+// EndedName describes the newest job with a given name, after that job's record has been dropped. It holds enough to
+// refuse a repeated submission. From cluster version 3 on.
 type EndedName struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Name         string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -239,9 +239,9 @@ type Meta struct {
 	NextSubtaskId uint64                 `protobuf:"varint,1,opt,name=next_subtask_id,json=nextSubtaskId,proto3" json:"next_subtask_id,omitempty"`
 	// The committed cluster version; 0: none was committed yet, which counts as 1.
 	ClusterVersion uint32 `protobuf:"varint,2,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	// From cluster version 7 on. Absent if no rules were ever set.
+	// The access rules. Absent if no rules were ever set. From cluster version 7 on.
 	Rules *v1.Rules `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
-	// From cluster version 8 on, in the order of their subjects.
+	// The quotas, sorted by subject. From cluster version 8 on.
 	Quotas        []*v1.Quota `protobuf:"bytes,4,rep,name=quotas,proto3" json:"quotas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -314,12 +314,12 @@ type Job struct {
 	CreatedMs    int64                  `protobuf:"varint,5,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
 	EndedMs      int64                  `protobuf:"varint,6,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
 	Reason       *v1.Error              `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Chains, in the order of their sources.
+	// The job's operator chains, in the order of their sources.
 	Vertices         []*Vertex      `protobuf:"bytes,8,rep,name=vertices,proto3" json:"vertices,omitempty"`
 	NextCheckpointId uint64         `protobuf:"varint,9,opt,name=next_checkpoint_id,json=nextCheckpointId,proto3" json:"next_checkpoint_id,omitempty"`
 	Pending          *v1.Checkpoint `protobuf:"bytes,10,opt,name=pending,proto3" json:"pending,omitempty"`
 	LatestCompleted  uint64         `protobuf:"varint,11,opt,name=latest_completed,json=latestCompleted,proto3" json:"latest_completed,omitempty"`
-	// Decided checkpoints, oldest first, bounded.
+	// A bounded list of the checkpoints that are no longer pending, oldest first.
 	History    []*v1.Checkpoint      `protobuf:"bytes,12,rep,name=history,proto3" json:"history,omitempty"`
 	Counts     *v1.CheckpointCounts  `protobuf:"bytes,13,opt,name=counts,proto3" json:"counts,omitempty"`
 	Exceptions []*v1.ExceptionRecord `protobuf:"bytes,14,rep,name=exceptions,proto3" json:"exceptions,omitempty"`
@@ -327,8 +327,8 @@ type Job struct {
 	// Positions at which reading continues after a gap that the user has accepted. They are dropped when the next
 	// checkpoint completes.
 	AcceptedGaps []*v1.Position `protobuf:"bytes,16,rep,name=accepted_gaps,json=acceptedGaps,proto3" json:"accepted_gaps,omitempty"`
-	// Checkpoints that failed since the newest completed one, or since the job
-	// restarted because of them.
+	// The number of checkpoints that have failed since the newest completed one, or since such failures last restarted
+	// the job.
 	FailedInARow uint32                `protobuf:"varint,17,opt,name=failed_in_a_row,json=failedInARow,proto3" json:"failed_in_a_row,omitempty"`
 	Summary      *v1.CheckpointSummary `protobuf:"bytes,18,opt,name=summary,proto3" json:"summary,omitempty"`
 	// The snapshot that the job started from. It is the restore point until a checkpoint completes.
@@ -343,9 +343,9 @@ type Job struct {
 	Stopping bool `protobuf:"varint,23,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	// The stopping job ends as CANCELED instead of FINISHED.
 	StopCancels bool `protobuf:"varint,24,opt,name=stop_cancels,json=stopCancels,proto3" json:"stop_cancels,omitempty"`
-	// A newer checkpoint has subsumed the claimed snapshot of restore.
+	// Set once a newer checkpoint has subsumed the claimed snapshot that the job was restored from.
 	RestoreSubsumed bool `protobuf:"varint,25,opt,name=restore_subsumed,json=restoreSubsumed,proto3" json:"restore_subsumed,omitempty"`
-	// The files of that snapshot are to be deleted.
+	// Set if the files of the snapshot that the job was restored from are to be deleted.
 	DeleteRestored bool `protobuf:"varint,26,opt,name=delete_restored,json=deleteRestored,proto3" json:"delete_restored,omitempty"`
 	// The inline bytes in the acks of the pending checkpoint, including their parts.
 	PendingInlineBytes uint64 `protobuf:"varint,27,opt,name=pending_inline_bytes,json=pendingInlineBytes,proto3" json:"pending_inline_bytes,omitempty"`
@@ -353,28 +353,27 @@ type Job struct {
 	Sinks []*Sink `protobuf:"bytes,28,rep,name=sinks,proto3" json:"sinks,omitempty"`
 	// Output that subtasks acked for the pending checkpoint.
 	AckedOutputs []*AckedOutput `protobuf:"bytes,29,rep,name=acked_outputs,json=ackedOutputs,proto3" json:"acked_outputs,omitempty"`
-	// Another job took the sinks over with a restore: output after this checkpoint is not
-	// published.
+	// Set when another job has taken the sinks over in a restore. Output after this checkpoint is not published.
 	OutputBorder uint64 `protobuf:"varint,30,opt,name=output_border,json=outputBorder,proto3" json:"output_border,omitempty"`
 	OutputHeir   string `protobuf:"bytes,31,opt,name=output_heir,json=outputHeir,proto3" json:"output_heir,omitempty"`
 	// The inline bytes in acked_outputs and in the units of the job's own sinks.
 	OutputInlineBytes uint64 `protobuf:"varint,32,opt,name=output_inline_bytes,json=outputInlineBytes,proto3" json:"output_inline_bytes,omitempty"`
 	// The user has accepted that records of one key are in several partitions.
 	PartitioningAccepted bool `protobuf:"varint,33,opt,name=partitioning_accepted,json=partitioningAccepted,proto3" json:"partitioning_accepted,omitempty"`
-	// Sinks of this job that another job took over and then finished at another target, or discarded. Their markers
-	// cannot tell that to a second restore.
+	// Sinks of this job that another job took over and then finished at another target, or discarded. A second restore
+	// could not learn that from their markers.
 	SettledSinks []string `protobuf:"bytes,34,rep,name=settled_sinks,json=settledSinks,proto3" json:"settled_sinks,omitempty"`
-	// From cluster version 4 on: see Generation in job.proto. 0 counts as 1.
+	// The job's generation number; see Generation in job.proto. 0 counts as 1. From cluster version 4 on.
 	Generation uint32 `protobuf:"varint,35,opt,name=generation,proto3" json:"generation,omitempty"`
 	Release    string `protobuf:"bytes,36,opt,name=release,proto3" json:"release,omitempty"`
-	// The generation before this one, and the one after it.
+	// The job ids of the previous generation and the next generation.
 	ReplacesJobId   string `protobuf:"bytes,37,opt,name=replaces_job_id,json=replacesJobId,proto3" json:"replaces_job_id,omitempty"`
 	ReplacedByJobId string `protobuf:"bytes,38,opt,name=replaced_by_job_id,json=replacedByJobId,proto3" json:"replaced_by_job_id,omitempty"`
 	// The job waits to take over from replaces_job_id. None of its subtasks is assigned.
 	Candidate bool `protobuf:"varint,39,opt,name=candidate,proto3" json:"candidate,omitempty"`
-	// When the job took over.
+	// When the job took over from the previous generation.
 	BeganMs int64 `protobuf:"varint,40,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`
-	// The job took over, and has not completed a checkpoint yet.
+	// The job has taken over from the previous generation, and has not completed a checkpoint yet.
 	OnTrial bool `protobuf:"varint,41,opt,name=on_trial,json=onTrial,proto3" json:"on_trial,omitempty"`
 	// When a process of this release was last refused because another release runs the job.
 	StandsByMs int64 `protobuf:"varint,42,opt,name=stands_by_ms,json=standsByMs,proto3" json:"stands_by_ms,omitempty"`
@@ -393,7 +392,7 @@ type Job struct {
 	FromTakeOver bool `protobuf:"varint,50,opt,name=from_take_over,json=fromTakeOver,proto3" json:"from_take_over,omitempty"`
 	// Failures on trial.
 	TrialFailures uint32 `protobuf:"varint,51,opt,name=trial_failures,json=trialFailures,proto3" json:"trial_failures,omitempty"`
-	// When all its subtasks ran for the first time.
+	// When all of the job's subtasks were running for the first time.
 	RunningMs int64 `protobuf:"varint,52,opt,name=running_ms,json=runningMs,proto3" json:"running_ms,omitempty"`
 	// When the previous generation processed its last record, or 0 if that is unknown.
 	StoppedMs int64 `protobuf:"varint,53,opt,name=stopped_ms,json=stoppedMs,proto3" json:"stopped_ms,omitempty"`
@@ -405,10 +404,10 @@ type Job struct {
 	// The savepoint that the program named for the first job of this name, which later jobs have continued. It is ignored
 	// as long as the program keeps naming the same savepoint.
 	NamedSavepoint string `protobuf:"bytes,71,opt,name=named_savepoint,json=namedSavepoint,proto3" json:"named_savepoint,omitempty"`
-	// The positions that the pending checkpoint gets for a source: see SeekSource.
+	// The source that is being moved, and the positions that the pending checkpoint gets for it. See SeekSource.
 	SoughtUid string         `protobuf:"bytes,60,opt,name=sought_uid,json=soughtUid,proto3" json:"sought_uid,omitempty"`
 	Sought    []*v1.Position `protobuf:"bytes,61,rep,name=sought,proto3" json:"sought,omitempty"`
-	// From cluster version 6 on: the parallelism overrides, which spec already includes.
+	// From cluster version 6 on: the parallelism overrides, which `spec` already includes.
 	Overrides []*v1.ParallelismOverride `protobuf:"bytes,80,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	// See SubmitRequest.
 	OwnParallelism []string `protobuf:"bytes,81,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
@@ -419,14 +418,15 @@ type Job struct {
 	DeclaredBy []string `protobuf:"bytes,83,rep,name=declared_by,json=declaredBy,proto3" json:"declared_by,omitempty"`
 	// The restore point of the job's generation from before the rescale.
 	TookOver *Restore `protobuf:"bytes,84,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"`
-	// From cluster version 6 on: a savepoint may exist of this job, or of an earlier job whose topics it uses.
+	// Set if there may be a savepoint of this job, or of an earlier job whose topics this job uses. From cluster version
+	// 6 on.
 	SavepointMade bool `protobuf:"varint,100,opt,name=savepoint_made,json=savepointMade,proto3" json:"savepoint_made,omitempty"`
 	// The job's managed topics are to be deleted. The next field records that this decision has been made.
 	DeleteTopics  bool `protobuf:"varint,101,opt,name=delete_topics,json=deleteTopics,proto3" json:"delete_topics,omitempty"`
 	TopicsSettled bool `protobuf:"varint,102,opt,name=topics_settled,json=topicsSettled,proto3" json:"topics_settled,omitempty"`
 	// From cluster version 8 on: the managed topics that this job, or one that it continues, created. Oldest first.
 	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,103,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
-	// From cluster version 8 on: see JobDescription.
+	// The job's owner, as in JobDescription. From cluster version 8 on.
 	Owner string `protobuf:"bytes,120,opt,name=owner,proto3" json:"owner,omitempty"`
 	// From cluster version 8 on: hosts that were lost since the job last made progress.
 	LostHosts *LostHosts `protobuf:"bytes,121,opt,name=lost_hosts,json=lostHosts,proto3" json:"lost_hosts,omitempty"`
@@ -434,9 +434,9 @@ type Job struct {
 	SharedDirectoryId string `protobuf:"bytes,130,opt,name=shared_directory_id,json=sharedDirectoryId,proto3" json:"shared_directory_id,omitempty"`
 	// A later job of the shared directory has completed a checkpoint, so this job's checkpoints are no longer retained for the user.
 	CheckpointsSubsumed bool `protobuf:"varint,131,opt,name=checkpoints_subsumed,json=checkpointsSubsumed,proto3" json:"checkpoints_subsumed,omitempty"`
-	// Oldest first, bounded. This field and the following ones need cluster version 11.
+	// A bounded list of the job's readings, oldest first. This field and the following ones need cluster version 11.
 	Readings []*v1.Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
-	// The rows that the targets of its sinks have rejected, as skipped or dead-lettered.
+	// The rows that the targets of the job's sinks have rejected, counted as skipped or dead-lettered.
 	Rejected []*v1.OperatorTotals `protobuf:"bytes,141,rep,name=rejected,proto3" json:"rejected,omitempty"`
 	// The job took over, and no checkpoint has yet shown a result of each of its windows.
 	AwaitsResults bool `protobuf:"varint,142,opt,name=awaits_results,json=awaitsResults,proto3" json:"awaits_results,omitempty"`
@@ -997,7 +997,8 @@ func (x *Job) GetUnfit() bool {
 // Sink is one subtask of a sink whose output the hosts publish.
 type Sink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The transactional.id, and the group of the marker: job id/operator uid/index.
+	// The sink's id, in the form job id/operator uid/index. It is also the transactional.id, and the group of the sink's
+	// marker.
 	Id           string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	OperatorUid  string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	SubtaskIndex uint32 `protobuf:"varint,3,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
@@ -1010,7 +1011,7 @@ type Sink struct {
 	Units []*v1.OutputUnit `protobuf:"bytes,7,rep,name=units,proto3" json:"units,omitempty"`
 	// Files of published units that the manifest of a retained checkpoint still names.
 	Kept []*KeptOutput `protobuf:"bytes,8,rep,name=kept,proto3" json:"kept,omitempty"`
-	// The process that publishes.
+	// The node process that publishes the sink's output.
 	NodeId      string `protobuf:"bytes,9,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Incarnation string `protobuf:"bytes,10,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// The log index of the AssignPublishers entry that assigned the sink.
@@ -1033,9 +1034,9 @@ type Sink struct {
 	Redirected *v1.SinkSpec `protobuf:"bytes,19,opt,name=redirected,proto3" json:"redirected,omitempty"`
 	// The topics that were the sink's first topic before a redirection. Its marker may be on partition 0 of one of them.
 	MarkerTopics []string `protobuf:"bytes,20,rep,name=marker_topics,json=markerTopics,proto3" json:"marker_topics,omitempty"`
-	// Periodic checkpoints pause while this many bytes wait; 0: no limit.
+	// Periodic checkpoints pause while this many bytes of output wait to be published. 0 means no limit.
 	MaxBacklogBytes uint64 `protobuf:"varint,21,opt,name=max_backlog_bytes,json=maxBacklogBytes,proto3" json:"max_backlog_bytes,omitempty"`
-	// Sums of the same fields of RecordSink.
+	// Running totals of the RecordSink fields with the same names.
 	RejectedRows  uint64 `protobuf:"varint,22,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"`
 	DroppedFields uint64 `protobuf:"varint,23,opt,name=dropped_fields,json=droppedFields,proto3" json:"dropped_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1233,7 +1234,7 @@ func (x *Sink) GetDroppedFields() uint64 {
 	return 0
 }
 
-// KeptOutput is a file of a published unit.
+// KeptOutput is a retained file whose output has already been published.
 type KeptOutput struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	File  string                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
@@ -1363,7 +1364,7 @@ func (x *AckedOutput) GetOutputs() []*SinkOutputHandle {
 	return nil
 }
 
-// AckParts are the handles of a subtask that came before its ack.
+// AckParts holds the state handles that a subtask sent ahead of its ack.
 type AckParts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId     uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
@@ -1441,7 +1442,7 @@ type RestartState struct {
 	LastFailureMs    int64  `protobuf:"varint,3,opt,name=last_failure_ms,json=lastFailureMs,proto3" json:"last_failure_ms,omitempty"`
 	// A failed subtask is not assigned before this time.
 	NotBeforeMs int64 `protobuf:"varint,4,opt,name=not_before_ms,json=notBeforeMs,proto3" json:"not_before_ms,omitempty"`
-	// All restarts, losses included, for display.
+	// The total number of restarts, including those after a lost process. For display only.
 	Restarts uint64 `protobuf:"varint,5,opt,name=restarts,proto3" json:"restarts,omitempty"`
 	// For the failure-rate strategy: the times of the failures in the current interval, oldest first.
 	FailuresMs    []int64 `protobuf:"varint,6,rep,packed,name=failures_ms,json=failuresMs,proto3" json:"failures_ms,omitempty"`
@@ -1524,8 +1525,8 @@ func (x *RestartState) GetFailuresMs() []int64 {
 // Vertex is a chain of operators that one subtask runs.
 type Vertex struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job's vertices are numbered from 1, in order. Records of cluster version 1 have no id; their position in
-	// Job.vertices is used instead.
+	// The vertex's number within the job, from 1. Records of cluster version 1 have no id; their position in Job.vertices
+	// is used instead.
 	Id uint32 `protobuf:"varint,12,opt,name=id,proto3" json:"id,omitempty"`
 	// Uid of the first operator of the chain, which is a source.
 	OperatorUid    string        `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -1681,7 +1682,7 @@ func (x *Vertex) GetRegion() uint32 {
 // Edge is an edge of the job graph on which records move between subtasks.
 type Edge struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job's edges are numbered from 1, in the order of the specification.
+	// The edge's number within the job, from 1, in the order of the specification.
 	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Vertex.id of the sender.
 	From        uint32 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
@@ -1768,7 +1769,7 @@ func (x *Edge) GetPartitioning() v1.Partitioning {
 
 type Subtask struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unique in the cluster, never used twice.
+	// The subtask's id. It is unique in the cluster and never reused.
 	Id                 uint64           `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Index              uint32           `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	KeyGroupStart      uint32           `protobuf:"varint,3,opt,name=key_group_start,json=keyGroupStart,proto3" json:"key_group_start,omitempty"`
@@ -1798,9 +1799,10 @@ type Subtask struct {
 	Loading         bool              `protobuf:"varint,21,opt,name=loading,proto3" json:"loading,omitempty"`
 	FinishedHandles []*v1.StateHandle `protobuf:"bytes,22,rep,name=finished_handles,json=finishedHandles,proto3" json:"finished_handles,omitempty"`
 	FinishedBytes   uint64            `protobuf:"varint,23,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	// The index of the Assign that created the home. State that a host keeps under another index is useless.
+	// The log index of the Assign that placed the working state on its home node. State that a host keeps under another
+	// index is useless.
 	HomeOrigin uint64 `protobuf:"varint,24,opt,name=home_origin,json=homeOrigin,proto3" json:"home_origin,omitempty"`
-	// The home's process has died, and the state is lost.
+	// Set if the node process that held the working state has died, so the state is lost.
 	HomeLost bool `protobuf:"varint,25,opt,name=home_lost,json=homeLost,proto3" json:"home_lost,omitempty"`
 	// Without checkpoints: the attempt that began from the job's restore.
 	RestoredAttempt uint64 `protobuf:"varint,26,opt,name=restored_attempt,json=restoredAttempt,proto3" json:"restored_attempt,omitempty"`
@@ -1820,11 +1822,13 @@ type Subtask struct {
 	// From cluster version 8 on: the attempt ended as planned, to move the subtask. The next attempt does not count as a
 	// restart.
 	Moved bool `protobuf:"varint,33,opt,name=moved,proto3" json:"moved,omitempty"`
-	// The totals of its chain in the restore point of the attempt, or at its end once it has finished. From cluster version 8 on.
+	// The operator totals of the subtask's chain at the attempt's restore point, or the final totals once the subtask has
+	// finished. From cluster version 8 on.
 	Totals []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
-	// The node that acknowledged its last checkpoint, and so has its files.
+	// The node that acknowledged the subtask's last checkpoint, and therefore stores its files.
 	AckNodeId string `protobuf:"bytes,80,opt,name=ack_node_id,json=ackNodeId,proto3" json:"ack_node_id,omitempty"`
-	// The other node that had most of its files when it came to ack_node_id, and so keeps its standby copy. It may be empty.
+	// The node that keeps the subtask's standby copy, or empty. It is the other node that stored most of the subtask's
+	// files when the subtask moved to ack_node_id.
 	KeeperNodeId  string `protobuf:"bytes,81,opt,name=keeper_node_id,json=keeperNodeId,proto3" json:"keeper_node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2117,7 +2121,7 @@ type SuspectedRecord struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Record *v1.RecordPlace        `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
 	Ends   uint32                 `protobuf:"varint,2,opt,name=ends,proto3" json:"ends,omitempty"`
-	// When the first of those attempts ended.
+	// When an attempt first ended while processing this record.
 	FirstMs       int64 `protobuf:"varint,3,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2184,7 +2188,8 @@ type Node struct {
 	MaxClusterVersion uint32                 `protobuf:"varint,6,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	Incarnation       string                 `protobuf:"bytes,7,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	StateBackends     []string               `protobuf:"bytes,8,rep,name=state_backends,json=stateBackends,proto3" json:"state_backends,omitempty"`
-	// Both are empty until the node has registered at cluster version 11 or later.
+	// The names of the node's source and sink connectors. Both lists are empty until the node has registered at cluster
+	// version 11 or later.
 	SourceConnectors []string `protobuf:"bytes,11,rep,name=source_connectors,json=sourceConnectors,proto3" json:"source_connectors,omitempty"`
 	SinkConnectors   []string `protobuf:"bytes,12,rep,name=sink_connectors,json=sinkConnectors,proto3" json:"sink_connectors,omitempty"`
 	// RegisterNode.agent.
@@ -2300,10 +2305,10 @@ func (x *Node) GetAgent() bool {
 	return false
 }
 
-// Request is the kept result of an admin call.
+// Request is the stored result of an admin call.
 type Request struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The call, the job and the caller's request id.
+	// Identifies the request by its call, its job and the caller's request id.
 	Key           string         `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Result        *CommandResult `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
 	JobId         string         `protobuf:"bytes,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -2368,9 +2373,9 @@ type LostHosts struct {
 	// Oldest first.
 	Names   []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
 	TimesMs []int64  `protobuf:"varint,2,rep,packed,name=times_ms,json=timesMs,proto3" json:"times_ms,omitempty"`
-	// The entry that counted the newest one.
+	// The index of the log entry that counted the most recently lost host.
 	Index uint64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
-	// A checkpoint has completed since then.
+	// Set if a checkpoint has completed since the most recent loss of a host.
 	Checkpointed  bool `protobuf:"varint,4,opt,name=checkpointed,proto3" json:"checkpointed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Role is a set of calls. Each role includes LOOK.
+// Role is a set of permitted calls. Each role includes LOOK.
 type Role int32
 
 const (
@@ -30,11 +30,12 @@ const (
 	Role_ROLE_LOOK Role = 1
 	// Read state, both live and in checkpoints and savepoints.
 	Role_ROLE_READ_STATE Role = 2
-	// Submit a job and work for it. It includes READ_STATE, since a worker is given the state.
+	// Submit a job and run its workers. This role includes READ_STATE, since a worker is given the state.
 	Role_ROLE_RUN_JOBS Role = 3
-	// Take savepoints, stop, cancel and rescale jobs, and decide about sinks. Together with RUN_JOBS, take over a job.
+	// Take savepoints, stop, cancel and rescale jobs, and resolve problems with sinks. Together with RUN_JOBS, take over
+	// a job.
 	Role_ROLE_OPERATE Role = 4
-	// Everything, for all jobs: also members, backups and rules.
+	// Do everything, for all jobs. This includes managing members, backups and access rules.
 	Role_ROLE_ADMINISTER Role = 5
 )
 
@@ -85,15 +86,15 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{0}
 }
 
-// Rules say who may do what. Without any grant every client may do everything; with one, only what is granted.
-// In a pattern * stands for any characters.
+// Rules define who may do what. If there are no grants, every client may do everything. Otherwise a client may do only
+// what is granted. In a pattern, * matches any characters.
 type Rules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Rises by one with each change. 0 means that no rules were ever set.
+	// The revision of the rules, which increases by one with each change. 0 means that no rules were ever set.
 	Revision uint64         `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Grants   []*Grant       `protobuf:"bytes,2,rep,name=grants,proto3" json:"grants,omitempty"`
 	Secrets  []*SecretGrant `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`
-	// From cluster version 9 on.
+	// The locations that jobs may read or write through the nodes' connectors. From cluster version 9 on.
 	Places        []*PlaceGrant `protobuf:"bytes,4,rep,name=places,proto3" json:"places,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -157,14 +158,14 @@ func (x *Rules) GetPlaces() []*PlaceGrant {
 	return nil
 }
 
-// PlaceGrant lets jobs read or write a place through the connectors of the nodes.
+// PlaceGrant lets jobs read or write an external location through the nodes' connectors.
 type PlaceGrant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A pattern of URLs, such as postgres://db:5432/shop or s3://lake/in/*.
 	Place string `protobuf:"bytes,1,opt,name=place,proto3" json:"place,omitempty"`
 	// Whether the grant is for writing. Otherwise it is for reading.
 	Write bool `protobuf:"varint,2,opt,name=write,proto3" json:"write,omitempty"`
-	// A pattern of job names.
+	// A pattern that matches the names of the jobs that the grant applies to.
 	Jobs          string `protobuf:"bytes,3,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -224,12 +225,12 @@ func (x *PlaceGrant) GetJobs() string {
 // Grant gives a role to a user or to a group. One of the two is set.
 type Grant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A pattern of names.
+	// A pattern that matches the names of the users who get the role.
 	User string `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	// A pattern of names.
+	// A pattern that matches the names of the users who get the role.
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	Role  Role   `protobuf:"varint,3,opt,name=role,proto3,enum=holdfast.v1.Role" json:"role,omitempty"`
-	// A pattern of job names. It must be * for ADMINISTER.
+	// A pattern that matches the names of the jobs that the role applies to. It must be * for ADMINISTER.
 	Jobs          string `protobuf:"bytes,4,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -293,12 +294,12 @@ func (x *Grant) GetJobs() string {
 	return ""
 }
 
-// SecretGrant lets jobs name a secret of the nodes in the properties of their sinks.
+// SecretGrant lets jobs refer to a secret that is stored on the nodes, in their sink properties.
 type SecretGrant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A pattern of env:NAME or file:NAME.
+	// A pattern that matches secrets, in the form env:NAME or file:NAME.
 	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
-	// A pattern of job names.
+	// A pattern that matches the names of the jobs that the grant applies to.
 	Jobs          string `protobuf:"bytes,2,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -392,7 +393,7 @@ type WhoAmIResponse struct {
 	Source string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	// When the credential expires, in ms since 1970. 0 means never.
 	ExpiresMs int64 `protobuf:"varint,4,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
-	// There are no rules: every client may do everything.
+	// Set if there are no access rules, so every client may do everything.
 	Unrestricted bool `protobuf:"varint,5,opt,name=unrestricted,proto3" json:"unrestricted,omitempty"`
 	// The grants that apply to the caller.
 	Grants        []*Grant `protobuf:"bytes,6,rep,name=grants,proto3" json:"grants,omitempty"`

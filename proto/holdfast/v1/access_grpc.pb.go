@@ -34,7 +34,7 @@ const (
 type AccessServiceClient interface {
 	// WhoAmI returns the identity that the node sees for the caller. It needs no role and no leader.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
-	// GetRules returns the rules as they are committed.
+	// GetRules returns the committed access rules.
 	GetRules(ctx context.Context, in *GetRulesRequest, opts ...grpc.CallOption) (*GetRulesResponse, error)
 	// SetRules replaces all rules. It fails with RULES_CHANGED if the rules have changed since the caller read them. From
 	// cluster version 7 on.
@@ -89,7 +89,7 @@ func (c *accessServiceClient) SetRules(ctx context.Context, in *SetRulesRequest,
 type AccessServiceServer interface {
 	// WhoAmI returns the identity that the node sees for the caller. It needs no role and no leader.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
-	// GetRules returns the rules as they are committed.
+	// GetRules returns the committed access rules.
 	GetRules(context.Context, *GetRulesRequest) (*GetRulesResponse, error)
 	// SetRules replaces all rules. It fails with RULES_CHANGED if the rules have changed since the caller read them. From
 	// cluster version 7 on.

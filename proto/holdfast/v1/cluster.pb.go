@@ -27,9 +27,9 @@ type Membership int32
 const (
 	Membership_MEMBERSHIP_UNSPECIFIED Membership = 0
 	Membership_MEMBERSHIP_MEMBER      Membership = 1
-	// It was started to join and waits for AddNode.
+	// The node was started to join the cluster, and is waiting for AddNode.
 	Membership_MEMBERSHIP_WAITING Membership = 2
-	// It was removed, and a leader has confirmed that.
+	// The node was removed from the cluster, and a leader has confirmed the removal.
 	Membership_MEMBERSHIP_REMOVED Membership = 3
 )
 
@@ -125,15 +125,16 @@ type ClusterServiceDescribeResponse struct {
 	Members       []*Member `protobuf:"bytes,8,rep,name=members,proto3" json:"members,omitempty"`
 	Limits        *Limits   `protobuf:"bytes,9,opt,name=limits,proto3" json:"limits,omitempty"`
 	ServerVersion string    `protobuf:"bytes,10,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
-	// Commands, apart from Raft's own entries, that this node has applied since it started.
+	// The number of commands that this node has applied since it started, not counting Raft's own entries.
 	CommandsApplied uint64 `protobuf:"varint,11,opt,name=commands_applied,json=commandsApplied,proto3" json:"commands_applied,omitempty"`
 	// The committed cluster version, as far as this node has applied the log.
 	ClusterVersion uint32 `protobuf:"varint,12,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	// host:port of the HTTP port of the node that answers: /metrics, /healthz, /readyz. Empty: it has none.
+	// The answering node's HTTP address (host:port), which serves /metrics, /healthz and /readyz. Empty if the node
+	// has no HTTP port.
 	MetricsAddress string `protobuf:"bytes,20,opt,name=metrics_address,json=metricsAddress,proto3" json:"metrics_address,omitempty"`
 	// The answering node's membership in the cluster.
 	Membership Membership `protobuf:"varint,22,opt,name=membership,proto3,enum=holdfast.v1.Membership" json:"membership,omitempty"`
-	// The address of the answering node for other nodes.
+	// The address at which other nodes reach the answering node.
 	PeerAddress   string `protobuf:"bytes,23,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -283,11 +284,10 @@ type Member struct {
 	Voter         bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
 	Leader        bool                   `protobuf:"varint,6,opt,name=leader,proto3" json:"leader,omitempty"`
 	Version       string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	// The cluster versions that the member supports, both included; 0: it has not
-	// registered yet.
+	// The range of cluster versions that the member supports, inclusive. 0 if the member has not registered yet.
 	MinClusterVersion uint32 `protobuf:"varint,8,opt,name=min_cluster_version,json=minClusterVersion,proto3" json:"min_cluster_version,omitempty"`
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
-	// The member was started as an agent: it never has a vote.
+	// Set if the member was started as an agent, which never votes.
 	Agent bool `protobuf:"varint,20,opt,name=agent,proto3" json:"agent,omitempty"`
 	// How long the agent has been silent. Only the leader knows this.
 	SilentMs      uint64 `protobuf:"varint,21,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"`
@@ -553,7 +553,7 @@ func (*VerifyReplicasRequest) Descriptor() ([]byte, []int) {
 type VerifyReplicasResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// Every replica that could be reached has the same hash.
+	// Set if every reachable replica has the same hash.
 	Equal         bool           `protobuf:"varint,2,opt,name=equal,proto3" json:"equal,omitempty"`
 	Replicas      []*ReplicaHash `protobuf:"bytes,3,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -616,10 +616,9 @@ type ReplicaHash struct {
 	NodeId    string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Reachable bool                   `protobuf:"varint,3,opt,name=reachable,proto3" json:"reachable,omitempty"`
-	// Hash of coordinator records and keyed state at the index, hexadecimal.
+	// The hexadecimal hash of the coordinator's records and the keyed state at the marked log index.
 	Hash string `protobuf:"bytes,4,opt,name=hash,proto3" json:"hash,omitempty"`
-	// Index of the snapshot this node last loaded or started from; 0: it
-	// replayed the whole log.
+	// The index of the log snapshot that this node last loaded or started from. 0 if the node replayed the whole log.
 	RestoredSnapshotIndex uint64 `protobuf:"varint,5,opt,name=restored_snapshot_index,json=restoredSnapshotIndex,proto3" json:"restored_snapshot_index,omitempty"`
 	Error                 string `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields         protoimpl.UnknownFields
@@ -800,7 +799,7 @@ type RemoveNodeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name or node id of the member.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// Remove it although the cluster could then not lose another node.
+	// Remove the node even if the cluster could then not survive the loss of another node.
 	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1032,9 +1031,9 @@ func (x *SaveSnapshotRequest) GetStale() bool {
 
 type SaveSnapshotResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The next bytes of the file.
+	// The next chunk of the snapshot file.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
-	// Size of the whole file, in the first message.
+	// The size of the whole snapshot file. Set only in the first message.
 	TotalBytes    uint64 `protobuf:"varint,2,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1200,12 +1199,13 @@ func (x *ListBackupsResponse) GetBackups() []*Backup {
 	return nil
 }
 
-// Backup is the replicated state as SaveSnapshot sends it, with savepoints of the jobs whose checkpoints are files.
+// Backup consists of the replicated state, as SaveSnapshot sends it, and a savepoint of each job that stores its
+// checkpoints in files.
 type Backup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// URL of the file with the replicated state.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// When it began, ms since 1970.
+	// When the backup began, in ms since 1970.
 	TimeMs int64 `protobuf:"varint,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// Of that file.
 	Bytes         uint64             `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
@@ -1276,7 +1276,7 @@ type BackupSavepoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the job.
 	Job string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// The path of the savepoint. If it is empty, error says why.
+	// The path of the savepoint. If it is empty, `error` says why.
 	Path          string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
 	Error         string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1372,7 +1372,7 @@ func (*ListQuotasRequest) Descriptor() ([]byte, []int) {
 
 type ListQuotasResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the order of their subjects, with the built-in defaults.
+	// The quotas, sorted by subject and including the built-in defaults.
 	Quotas []*Quota `protobuf:"bytes,1,rep,name=quotas,proto3" json:"quotas,omitempty"`
 	// The usage of the cluster, of each user with a job, and of each job that has not ended.
 	Usage         []*Usage `protobuf:"bytes,2,rep,name=usage,proto3" json:"usage,omitempty"`
@@ -1426,7 +1426,7 @@ func (x *ListQuotasResponse) GetUsage() []*Usage {
 
 type SetQuotaRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Limits that are absent stay as they are.
+	// The limits to set. Absent limits stay unchanged.
 	Quota *Quota `protobuf:"bytes,1,opt,name=quota,proto3" json:"quota,omitempty"`
 	// Removes all limits of the subject first, so that the defaults apply.
 	Clear         bool   `protobuf:"varint,2,opt,name=clear,proto3" json:"clear,omitempty"`

@@ -38,8 +38,8 @@ const (
 type ClusterServiceClient interface {
 	// Describe answers from this node's own view and needs no leader.
 	Describe(ctx context.Context, in *ClusterServiceDescribeRequest, opts ...grpc.CallOption) (*ClusterServiceDescribeResponse, error)
-	// VerifyReplicas marks one index in the log and compares the hash of the
-	// whole replicated state of every reachable member at that index.
+	// VerifyReplicas marks an index in the log. Every reachable member hashes its whole replicated state at that
+	// index, and the call compares the hashes.
 	VerifyReplicas(ctx context.Context, in *VerifyReplicasRequest, opts ...grpc.CallOption) (*VerifyReplicasResponse, error)
 	// AddNode adds a node that was started to join the cluster. The node is a non-voter until it has caught up, and
 	// then becomes a voter. Any node accepts the call and forwards it to the leader. Safe to repeat: a voter stays a
@@ -49,8 +49,7 @@ type ClusterServiceClient interface {
 	// first hands over its leadership. The call fails with QUORUM_AT_RISK if the remaining cluster could not commit,
 	// or could not survive the loss of another node.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
-	// TransferLeadership hands leadership to another voter and answers when it
-	// leads.
+	// TransferLeadership hands leadership to another voter and returns once that voter is the leader.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// SaveSnapshot streams the whole replicated state as a file, from this node's
 	// copy. The file carries its own checksums.
@@ -178,8 +177,8 @@ func (c *clusterServiceClient) SetQuota(ctx context.Context, in *SetQuotaRequest
 type ClusterServiceServer interface {
 	// Describe answers from this node's own view and needs no leader.
 	Describe(context.Context, *ClusterServiceDescribeRequest) (*ClusterServiceDescribeResponse, error)
-	// VerifyReplicas marks one index in the log and compares the hash of the
-	// whole replicated state of every reachable member at that index.
+	// VerifyReplicas marks an index in the log. Every reachable member hashes its whole replicated state at that
+	// index, and the call compares the hashes.
 	VerifyReplicas(context.Context, *VerifyReplicasRequest) (*VerifyReplicasResponse, error)
 	// AddNode adds a node that was started to join the cluster. The node is a non-voter until it has caught up, and
 	// then becomes a voter. Any node accepts the call and forwards it to the leader. Safe to repeat: a voter stays a
@@ -189,8 +188,7 @@ type ClusterServiceServer interface {
 	// first hands over its leadership. The call fails with QUORUM_AT_RISK if the remaining cluster could not commit,
 	// or could not survive the loss of another node.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
-	// TransferLeadership hands leadership to another voter and answers when it
-	// leads.
+	// TransferLeadership hands leadership to another voter and returns once that voter is the leader.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// SaveSnapshot streams the whole replicated state as a file, from this node's
 	// copy. The file carries its own checksums.

@@ -21,10 +21,9 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ErrorReason is the one table of reasons. A call that fails carries a
-// google.rpc.ErrorInfo{reason, domain "holdfast"} whose reason is the name of
-// a value without its prefix; frames carry the value itself. Clients switch on
-// the reason, never on text.
+// ErrorReason lists every reason for which a request can fail. A call that fails carries a
+// google.rpc.ErrorInfo{reason, domain "holdfast"} whose reason is the name of a value without its prefix; frames carry
+// the value itself. Clients switch on the reason, never on text.
 type ErrorReason int32
 
 const (
@@ -38,9 +37,9 @@ const (
 	ErrorReason_ERROR_REASON_FENCED ErrorReason = 3
 	// The checkpoint was already completed or aborted. Clients ignore this error.
 	ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED ErrorReason = 4
-	// A frame that this protocol does not allow here. The stream ends.
+	// The peer sent a frame that the protocol does not allow at this point. The stream ends.
 	ErrorReason_ERROR_REASON_PROTOCOL_VIOLATION ErrorReason = 5
-	// A named state would pass its byte limit. Nothing of the flush is applied.
+	// A named state would exceed its byte limit. No part of the flush is applied.
 	ErrorReason_ERROR_REASON_STATE_TOO_LARGE ErrorReason = 6
 	// A key or a value is above its limit.
 	ErrorReason_ERROR_REASON_VALUE_TOO_LARGE ErrorReason = 7
@@ -56,7 +55,7 @@ const (
 	// The protocol version is not supported. Metadata: min, max.
 	ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED ErrorReason = 12
 	ErrorReason_ERROR_REASON_JOB_NOT_FOUND         ErrorReason = 13
-	// The name belongs to a job that ended, and this submission is not a new one.
+	// The job name belongs to a job that has ended, and this submission is not a new one.
 	ErrorReason_ERROR_REASON_JOB_TERMINATED ErrorReason = 14
 	// A job of this name runs with another specification. Metadata: difference.
 	ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS ErrorReason = 15
@@ -72,7 +71,7 @@ const (
 	ErrorReason_ERROR_REASON_CHECKPOINT_PENDING ErrorReason = 21
 	// A flush does not follow the last one applied. Metadata: last_seq. Not applied.
 	ErrorReason_ERROR_REASON_SEQ_GAP ErrorReason = 22
-	// An earlier flush of this attempt was refused, so this one is too.
+	// An earlier flush of this attempt was refused, so this flush is refused too.
 	ErrorReason_ERROR_REASON_ATTEMPT_REFUSED ErrorReason = 23
 	// User code failed.
 	ErrorReason_ERROR_REASON_USER_CODE ErrorReason = 24
@@ -98,7 +97,7 @@ const (
 	// A file of a checkpoint or savepoint is missing, damaged or from another snapshot. No other state is restored in
 	// its place.
 	ErrorReason_ERROR_REASON_RESTORE_FAILED ErrorReason = 34
-	// The snapshot has state that the job does not: --allow-non-restored-state.
+	// The snapshot contains state that the job does not declare. Use --allow-non-restored-state to restore anyway.
 	ErrorReason_ERROR_REASON_NON_RESTORED_STATE ErrorReason = 35
 	// The checkpoint storage does not answer or has no room.
 	ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE ErrorReason = 36
@@ -109,14 +108,14 @@ const (
 	// The marker of a sink in Kafka is gone, or was not written by this cluster. The user must decide (`holdfast sink
 	// resolve`). Metadata: sink, topic.
 	ErrorReason_ERROR_REASON_SINK_MARKER_LOST ErrorReason = 39
-	// Another release has taken over the job and has processes, or had them a moment ago, so this release stands by.
-	// UNAVAILABLE. Metadata: generation, release.
+	// Another release has taken over the job and has running processes, or had some a moment ago, so this release stands
+	// by. UNAVAILABLE. Metadata: generation, release.
 	ErrorReason_ERROR_REASON_SUPERSEDED ErrorReason = 40
 	// The job is locked, or its generation is not the one that was to be replaced. Metadata: generation.
 	ErrorReason_ERROR_REASON_JOB_LOCKED ErrorReason = 41
 	// More records failed than the job tolerates. The job is SUSPENDED.
 	ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS ErrorReason = 42
-	// The same record keeps ending attempts. The job is SUSPENDED. Metadata: topic, partition, offset.
+	// The same record repeatedly causes attempts to end. The job is SUSPENDED. Metadata: topic, partition, offset.
 	ErrorReason_ERROR_REASON_RECORD_ENDS_ATTEMPTS ErrorReason = 43
 	// The processes of a job offer fewer slots than it needs.
 	ErrorReason_ERROR_REASON_NOT_ENOUGH_SLOTS ErrorReason = 50
@@ -124,7 +123,7 @@ const (
 	ErrorReason_ERROR_REASON_NOT_A_MEMBER ErrorReason = 60
 	// The cluster has no such node. Metadata: node.
 	ErrorReason_ERROR_REASON_NODE_NOT_FOUND ErrorReason = 61
-	// Nothing answers at an address, or something other than the expected node. Metadata: address.
+	// Nothing answers at the given address, or something other than the expected node does. Metadata: address.
 	ErrorReason_ERROR_REASON_NODE_UNREACHABLE ErrorReason = 62
 	// The node cannot be added with its current data: it belongs to another cluster, or was removed from this one.
 	// Metadata: node.
@@ -137,11 +136,11 @@ const (
 	ErrorReason_ERROR_REASON_UNAUTHENTICATED ErrorReason = 70
 	// The caller lacks a role, or the job may not use a secret. Metadata: role or secret, job.
 	ErrorReason_ERROR_REASON_PERMISSION_DENIED ErrorReason = 71
-	// Somebody else has changed the rules meanwhile: read them again.
+	// Someone else has changed the access rules since the caller read them. Read them again.
 	ErrorReason_ERROR_REASON_RULES_CHANGED ErrorReason = 72
 	// The node cannot get the keys of the OIDC issuer, and so cannot validate a token. Another node may be able to.
 	ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE ErrorReason = 73
-	// A job, its owner or the cluster uses more than a quota allows, or would. Metadata: subject, resource, used, limit.
+	// A job, its owner or the cluster exceeds a quota, or would exceed it. Metadata: subject, resource, used, limit.
 	ErrorReason_ERROR_REASON_QUOTA_EXCEEDED ErrorReason = 80
 	// One node after another was lost while it hosted the job, and the job made no progress in between.
 	ErrorReason_ERROR_REASON_HOSTS_KEEP_DYING ErrorReason = 81
@@ -352,8 +351,7 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_error_proto_rawDescGZIP(), []int{1}
 }
 
-// Error is a failure inside a frame or a record: what failed, and what is to
-// be done about it.
+// Error describes a failure inside a frame or a record: what failed, and what to do about it.
 type Error struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Reason ErrorReason            `protobuf:"varint,1,opt,name=reason,proto3,enum=holdfast.v1.ErrorReason" json:"reason,omitempty"`

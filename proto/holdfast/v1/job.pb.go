@@ -25,11 +25,11 @@ const (
 type RecordErrorAction int32
 
 const (
-	// The attempt fails, and begins again before the record.
+	// The attempt fails, and restarts from a point before the record.
 	RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED RecordErrorAction = 0
 	// The record's effects are undone, and the attempt continues with the next record.
 	RecordErrorAction_RECORD_ERROR_ACTION_SKIP RecordErrorAction = 1
-	// As SKIP, and the record goes to a sink of the specification.
+	// Like SKIP, but the record is also sent to a dead-letter sink in the specification.
 	RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER RecordErrorAction = 2
 )
 
@@ -74,7 +74,7 @@ func (RecordErrorAction) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{0}
 }
 
-// OperatorKind tells the built-in operators with state apart.
+// OperatorKind distinguishes the stateful built-in operators.
 type OperatorKind int32
 
 const (
@@ -84,7 +84,7 @@ const (
 	OperatorKind_OPERATOR_KIND_INTERVAL_JOIN    OperatorKind = 3
 	OperatorKind_OPERATOR_KIND_TABLE_JOIN       OperatorKind = 4
 	OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF OperatorKind = 5
-	// Any other operator that goes by event time and takes withdrawals, such as distinct. From cluster version 11 on.
+	// Any other operator that uses event time and accepts withdrawals, such as `distinct`. From cluster version 11 on.
 	OperatorKind_OPERATOR_KIND_BUILT_IN OperatorKind = 6
 )
 
@@ -142,16 +142,15 @@ type Partitioning int32
 
 const (
 	Partitioning_PARTITIONING_UNSPECIFIED Partitioning = 0
-	// The subtask of the same index.
+	// A record goes to the subtask with the same index as the sender.
 	Partitioning_PARTITIONING_FORWARD Partitioning = 1
-	// By the hash of the key.
+	// The hash of a record's key selects the subtask.
 	Partitioning_PARTITIONING_HASH Partitioning = 2
-	// By key, where the program declares that the source is partitioned by that
-	// key already: the key group of a record is its source partition.
+	// A record's key group is its source partition. The program declares that the source is already partitioned by key.
 	Partitioning_PARTITIONING_CO_PARTITIONED Partitioning = 3
-	// To each subtask in turn, or to the subtask that the program names. From cluster version 5 on.
+	// Records go to each subtask in turn, or to the subtask that the program names. From cluster version 5 on.
 	Partitioning_PARTITIONING_REBALANCE Partitioning = 4
-	// To every subtask. From cluster version 5 on.
+	// Each record goes to every subtask. From cluster version 5 on.
 	Partitioning_PARTITIONING_BROADCAST Partitioning = 5
 )
 
@@ -207,8 +206,8 @@ type OperatorStateMode int32
 
 const (
 	OperatorStateMode_OPERATOR_STATE_MODE_UNSPECIFIED OperatorStateMode = 0
-	// A list. At another parallelism each element goes to one subtask; at the same one
-	// every subtask gets its own back. Flink's getListState.
+	// A list. If the parallelism changes, each element goes to one subtask. Otherwise every subtask gets its own elements
+	// back. Corresponds to Flink's getListState.
 	OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE OperatorStateMode = 1
 	// A list. Each subtask gets the elements of all subtasks. Flink's getUnionListState.
 	OperatorStateMode_OPERATOR_STATE_MODE_UNION OperatorStateMode = 2
@@ -421,8 +420,7 @@ func (TtlVisibility) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
-// DeliveryGuarantee is what a reader of the output sees after failures, with Flink's
-// names.
+// DeliveryGuarantee defines what a reader of the output sees after failures. The names are Flink's.
 type DeliveryGuarantee int32
 
 const (
@@ -430,7 +428,7 @@ const (
 	DeliveryGuarantee_DELIVERY_GUARANTEE_NONE        DeliveryGuarantee = 1
 	// A checkpoint waits until the output before its barrier is confirmed.
 	DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE DeliveryGuarantee = 2
-	// The host publishes the output of a checkpoint once that is completed.
+	// The host publishes the output of a checkpoint once the checkpoint has completed.
 	DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE DeliveryGuarantee = 3
 )
 
@@ -481,9 +479,9 @@ func (DeliveryGuarantee) EnumDescriptor() ([]byte, []int) {
 type CheckpointStorage int32
 
 const (
-	// FILESYSTEM where a directory is set, else JOBMANAGER.
+	// Selects FILESYSTEM if a checkpoint directory is set, and JOBMANAGER otherwise.
 	CheckpointStorage_CHECKPOINT_STORAGE_UNSPECIFIED CheckpointStorage = 0
-	// In the log, with the checkpoint itself; for small state.
+	// State is stored in the log, with the checkpoint itself. Suitable for small state.
 	CheckpointStorage_CHECKPOINT_STORAGE_JOBMANAGER CheckpointStorage = 1
 	CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM CheckpointStorage = 2
 )
@@ -537,9 +535,9 @@ const (
 	// NO_EXTERNALIZED_CHECKPOINTS.
 	CheckpointRetention_CHECKPOINT_RETENTION_UNSPECIFIED                 CheckpointRetention = 0
 	CheckpointRetention_CHECKPOINT_RETENTION_NO_EXTERNALIZED_CHECKPOINTS CheckpointRetention = 1
-	// Deleted when the job is cancelled, kept when it fails.
+	// Checkpoints are deleted when the job is cancelled, and kept when it fails.
 	CheckpointRetention_CHECKPOINT_RETENTION_DELETE_ON_CANCELLATION CheckpointRetention = 2
-	// Kept in both cases.
+	// Checkpoints are kept whether the job is cancelled or fails.
 	CheckpointRetention_CHECKPOINT_RETENTION_RETAIN_ON_CANCELLATION CheckpointRetention = 3
 )
 
@@ -824,9 +822,9 @@ type ClaimMode int32
 const (
 	// NO_CLAIM.
 	ClaimMode_CLAIM_MODE_UNSPECIFIED ClaimMode = 0
-	// The user owns the files. The job never deletes them, and its first checkpoint needs none of them.
+	// The user owns the snapshot's files. The job never deletes them, and its first checkpoint needs none of them.
 	ClaimMode_CLAIM_MODE_NO_CLAIM ClaimMode = 1
-	// The job owns the files, and deletes them once a newer checkpoint has subsumed them.
+	// The job owns the snapshot's files, and deletes them once a newer checkpoint has subsumed them.
 	ClaimMode_CLAIM_MODE_CLAIM ClaimMode = 2
 )
 
@@ -941,7 +939,7 @@ const (
 	GenerationStatus_GENERATION_STATUS_ON_TRIAL GenerationStatus = 2
 	GenerationStatus_GENERATION_STATUS_CURRENT  GenerationStatus = 3
 	GenerationStatus_GENERATION_STATUS_REPLACED GenerationStatus = 4
-	// It never took over.
+	// The generation never took over.
 	GenerationStatus_GENERATION_STATUS_GIVEN_UP GenerationStatus = 5
 )
 
@@ -992,8 +990,7 @@ func (GenerationStatus) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
-// ExceptionClass says what kind of end an attempt had. All but LOST count
-// against the restart strategy.
+// ExceptionClass says how an attempt ended. All classes except LOST count against the restart strategy.
 type ExceptionClass int32
 
 const (
@@ -1163,9 +1160,9 @@ const (
 	CheckpointTrigger_CHECKPOINT_TRIGGER_UNSPECIFIED CheckpointTrigger = 0
 	CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC    CheckpointTrigger = 1
 	CheckpointTrigger_CHECKPOINT_TRIGGER_MANUAL      CheckpointTrigger = 2
-	// A new version of the program takes over from here.
+	// A new version of the program takes over from this checkpoint.
 	CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER CheckpointTrigger = 3
-	// A node is about to stop, and its subtasks continue from here on other nodes.
+	// A node is about to stop, and its subtasks continue from this checkpoint on other nodes.
 	CheckpointTrigger_CHECKPOINT_TRIGGER_NODE_STOPS CheckpointTrigger = 4
 )
 
@@ -1321,22 +1318,22 @@ func (BarrierThen) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
-// JobSpec is what a program asks for. Two programs with an equal JobSpec are
-// the same job.
+// JobSpec describes the job that a program submits. Two programs with equal JobSpecs run the same job.
 type JobSpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 128 characters of [A-Za-z0-9._ -], not beginning with a dot.
+	// The job's name: 1 to 128 characters of [A-Za-z0-9._ -], not beginning with a dot.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// In topological order: an operator's inputs come before it.
+	// The job's operators in topological order, so that each operator comes after its inputs.
 	Operators       []*Operator       `protobuf:"bytes,2,rep,name=operators,proto3" json:"operators,omitempty"`
 	Checkpoint      *CheckpointConfig `protobuf:"bytes,3,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	RestartStrategy *RestartStrategy  `protobuf:"bytes,4,opt,name=restart_strategy,json=restartStrategy,proto3" json:"restart_strategy,omitempty"`
 	StateBackend    *StateBackend     `protobuf:"bytes,5,opt,name=state_backend,json=stateBackend,proto3" json:"state_backend,omitempty"`
-	// From cluster version 4 on.
+	// What happens to a record on which user code fails. From cluster version 4 on.
 	RecordErrorAction RecordErrorAction `protobuf:"varint,6,opt,name=record_error_action,json=recordErrorAction,proto3,enum=holdfast.v1.RecordErrorAction" json:"record_error_action,omitempty"`
-	// Only records move event time, as in Flink (docs/time.md). From cluster version 8 on.
+	// If set, only records advance event time, as in Flink (docs/time.md). From cluster version 8 on.
 	StrictTime bool `protobuf:"varint,7,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
-	// How long a silent split holds data time while others deliver; 0 means 5 minutes. Clusters before version 8 leave it out.
+	// How long a silent split holds back data time while other splits deliver records. 0 means 5 minutes. Clusters before
+	// version 8 omit this field.
 	MaxIdleLagMs  uint64 `protobuf:"varint,8,opt,name=max_idle_lag_ms,json=maxIdleLagMs,proto3" json:"max_idle_lag_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1431,7 +1428,7 @@ func (x *JobSpec) GetMaxIdleLagMs() uint64 {
 // Operator is one node of the job graph.
 type Operator struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unique in the job; state and positions belong to it.
+	// The operator's id, unique within the job. State and source positions are stored under this id.
 	Uid  string `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// The number of subtasks, at least 1.
@@ -1443,27 +1440,28 @@ type Operator struct {
 	States         []*StateDescriptor `protobuf:"bytes,6,rep,name=states,proto3" json:"states,omitempty"`
 	// Set for a source, which has no inputs.
 	Source *SourceSpec `protobuf:"bytes,7,opt,name=source,proto3" json:"source,omitempty"`
-	// State without a key. It needs checkpoints.
+	// The operator's non-keyed states. They require checkpoints.
 	OperatorStates []*OperatorStateDescriptor `protobuf:"bytes,8,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	// Set for a sink that writes to the outside; nothing reads from it.
+	// Set for a sink, which writes to an external system. No operator reads from a sink.
 	Sink *SinkSpec `protobuf:"bytes,9,opt,name=sink,proto3" json:"sink,omitempty"`
 	// Set for an operator that is implemented by another program, which attaches to the job. From cluster version 6 on.
 	Elsewhere *Elsewhere `protobuf:"bytes,20,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`
 	// Set by the cluster if the job starts with in-flight records for this operator. The operator is then not chained to
 	// its inputs.
 	StartsChain bool `protobuf:"varint,30,opt,name=starts_chain,json=startsChain,proto3" json:"starts_chain,omitempty"`
-	// The cluster derives the parallelism from the job's slots, starting with the declared parallelism. From cluster
-	// version 6 on.
+	// If set, the cluster derives the parallelism from the job's slots, starting with the declared parallelism. From
+	// cluster version 6 on.
 	AutoParallelism bool `protobuf:"varint,31,opt,name=auto_parallelism,json=autoParallelism,proto3" json:"auto_parallelism,omitempty"`
 	// Set by the program to start a new chain at this operator. From cluster version 6 on.
 	NewChain bool `protobuf:"varint,40,opt,name=new_chain,json=newChain,proto3" json:"new_chain,omitempty"`
 	// Set for every source of a job that uses event time. From cluster version 6 on.
 	Watermarks *WatermarkStrategy `protobuf:"bytes,50,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
-	// For a window or a join: what its state means. Clusters before version 8 leave it out, together with the state
-	// $data-time.
+	// For a window or a join: describes what the operator's state means. Clusters before version 8 omit this field, and
+	// also the state $data-time.
 	Definition *OperatorDefinition `protobuf:"bytes,70,opt,name=definition,proto3" json:"definition,omitempty"`
-	// Set for a built-in operator that the nodes run for a program of the full protocol (docs/protocol.md, 16.10). The node that takes the
-	// submission adds the operator's states, and completes its definition. From cluster version 11 on.
+	// Set for a built-in operator that the nodes run on behalf of a program that uses the full protocol
+	// (docs/protocol.md, 16.10). The node that takes the submission adds the operator's states, and completes its
+	// definition. From cluster version 11 on.
 	BuiltIn       *BuiltIn `protobuf:"bytes,71,opt,name=built_in,json=builtIn,proto3" json:"built_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1611,7 +1609,7 @@ func (x *Operator) GetBuiltIn() *BuiltIn {
 	return nil
 }
 
-// BuiltIn names a built-in operator of the nodes. docs/simple-mode.md lists the operators and their properties.
+// BuiltIn names a built-in operator that the nodes run. docs/simple-mode.md lists the operators and their properties.
 type BuiltIn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1669,25 +1667,25 @@ func (x *BuiltIn) GetProperties() map[string]string {
 type OperatorDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  OperatorKind           `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.OperatorKind" json:"kind,omitempty"`
-	// Set for WINDOW and WINDOW_JOIN.
+	// The windows that the operator uses. Set for WINDOW and WINDOW_JOIN.
 	Windows *WindowDefinition `protobuf:"bytes,2,opt,name=windows,proto3" json:"windows,omitempty"`
 	// What a WINDOW or a BUILT_IN computes.
 	Aggregates        []*AggregateDefinition `protobuf:"bytes,3,rep,name=aggregates,proto3" json:"aggregates,omitempty"`
 	AllowedLatenessMs uint64                 `protobuf:"varint,4,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
-	// Late records go to a side output. Without withdraws, results are then never revised.
+	// If set, late records go to a side output. Results are then never revised, unless `withdraws` is set.
 	LateOutput     bool   `protobuf:"varint,5,opt,name=late_output,json=lateOutput,proto3" json:"late_output,omitempty"`
 	EarlyResultsMs uint64 `protobuf:"varint,6,opt,name=early_results_ms,json=earlyResultsMs,proto3" json:"early_results_ms,omitempty"`
-	// The bounds of an INTERVAL_JOIN, both included.
+	// The time bounds of an INTERVAL_JOIN, inclusive.
 	LowerMs int64 `protobuf:"zigzag64,7,opt,name=lower_ms,json=lowerMs,proto3" json:"lower_ms,omitempty"`
 	UpperMs int64 `protobuf:"zigzag64,8,opt,name=upper_ms,json=upperMs,proto3" json:"upper_ms,omitempty"`
-	// A join also emits left values that have no partner.
+	// If set, a join also emits left values that have no match.
 	LeftOuter bool `protobuf:"varint,9,opt,name=left_outer,json=leftOuter,proto3" json:"left_outer,omitempty"`
 	// The states in which each value is wrapped in a list of one element, as Python stores values without a declared type.
 	WrappedStates []string `protobuf:"bytes,10,rep,name=wrapped_states,json=wrappedStates,proto3" json:"wrapped_states,omitempty"`
 	// The client withdraws provisional results (docs/protocol.md, 16.6). It also keeps the operator's content until data time has passed
 	// it, even with a late output and at the end of time (15.11). Clusters before version 11 leave out this and the next field.
 	Withdraws bool `protobuf:"varint,30,opt,name=withdraws,proto3" json:"withdraws,omitempty"`
-	// By how much the operator's data time is behind that of its subtask, because windows upstream allow lateness.
+	// How far the operator's data time lags behind its subtask's data time, because upstream windows allow lateness.
 	DataTimeLagMs uint64 `protobuf:"varint,31,opt,name=data_time_lag_ms,json=dataTimeLagMs,proto3" json:"data_time_lag_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1810,16 +1808,17 @@ func (x *OperatorDefinition) GetDataTimeLagMs() uint64 {
 // WindowDefinition defines the windows. Exactly one of size_ms, months, gap_ms and count is set.
 type WindowDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Tumbling windows have slide_ms equal to size_ms.
+	// The length of a time window. For tumbling windows, slide_ms equals size_ms.
 	SizeMs  uint64 `protobuf:"varint,1,opt,name=size_ms,json=sizeMs,proto3" json:"size_ms,omitempty"`
 	SlideMs uint64 `protobuf:"varint,2,opt,name=slide_ms,json=slideMs,proto3" json:"slide_ms,omitempty"`
-	// At least 0, and below slide_ms or, with months, below 28 days.
+	// The offset of the window boundaries. It must be at least 0 and less than slide_ms, or less than 28 days if `months`
+	// is set.
 	OffsetMs uint64 `protobuf:"varint,3,opt,name=offset_ms,json=offsetMs,proto3" json:"offset_ms,omitempty"`
-	// A name of the IANA database, or a fixed zone such as UTC+08:00; empty: UTC.
+	// The time zone, as an IANA name or a fixed zone such as UTC+08:00. Empty means UTC.
 	TimeZone string `protobuf:"bytes,4,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	// Sessions.
 	GapMs uint64 `protobuf:"varint,5,opt,name=gap_ms,json=gapMs,proto3" json:"gap_ms,omitempty"`
-	// Tumbling windows have count_slide equal to count.
+	// The number of records in a count window. For tumbling windows, count_slide equals `count`.
 	Count          uint64 `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"`
 	CountSlide     uint64 `protobuf:"varint,7,opt,name=count_slide,json=countSlide,proto3" json:"count_slide,omitempty"`
 	ProcessingTime bool   `protobuf:"varint,8,opt,name=processing_time,json=processingTime,proto3" json:"processing_time,omitempty"`
@@ -1925,10 +1924,11 @@ func (x *WindowDefinition) GetMonths() uint32 {
 // AggregateDefinition is one result of a window.
 type AggregateDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty where the window has a single aggregate without a name.
+	// The aggregate's name. Empty if the window has a single, unnamed aggregate.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// count, sum, min, max, average, reduce, aggregate (a function of the user's) or values (the window keeps them all). Empty: unknown.
-	// A built-in operator has its name here, followed by the settings that its state depends on.
+	// The kind of aggregate: count, sum, min, max, average, reduce, aggregate (a user function) or values (the window
+	// keeps all values). Empty if unknown. For a built-in operator, this is the operator's name, followed by the settings
+	// that its state depends on.
 	Kind          string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1978,7 +1978,8 @@ func (x *AggregateDefinition) GetKind() string {
 	return ""
 }
 
-// OperatorTotals counts what an operator has done. A unit that failed is undone, and counts only as skipped or dead-lettered.
+// OperatorTotals counts what an operator has done. A unit of work that failed is undone, and counts only as skipped or
+// dead-lettered.
 type OperatorTotals struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -1990,12 +1991,12 @@ type OperatorTotals struct {
 	Late uint64 `protobuf:"varint,4,opt,name=late,proto3" json:"late,omitempty"`
 	// Records that came too late and went to a side output.
 	LateEmitted uint64 `protobuf:"varint,5,opt,name=late_emitted,json=lateEmitted,proto3" json:"late_emitted,omitempty"`
-	// Records, results of windows, pairs and timers on which this operator's code failed.
+	// The number of records, window results, joined pairs and timers on which this operator's code failed.
 	Skipped      uint64 `protobuf:"varint,6,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	DeadLettered uint64 `protobuf:"varint,7,opt,name=dead_lettered,json=deadLettered,proto3" json:"dead_lettered,omitempty"`
 	// Results that were emitted after the watermark had closed their window.
 	Revised uint64 `protobuf:"varint,8,opt,name=revised,proto3" json:"revised,omitempty"`
-	// At most one notice of each kind, namely the first.
+	// The operator's notices. Only the first notice of each kind is kept.
 	Notices []*Notice `protobuf:"bytes,9,rep,name=notices,proto3" json:"notices,omitempty"`
 	// Provisional results that were taken back, whether or not another result replaced them. From cluster version 11 on.
 	Withdrawn     uint64 `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`
@@ -2161,7 +2162,7 @@ func (x *Notice) GetText() string {
 // WatermarkStrategy defines how a source generates watermarks.
 type WatermarkStrategy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How much older than an earlier record a record may be without being late.
+	// How far a record's timestamp may lag behind that of an earlier record before the record counts as late.
 	MaxOutOfOrdernessMs uint64 `protobuf:"varint,1,opt,name=max_out_of_orderness_ms,json=maxOutOfOrdernessMs,proto3" json:"max_out_of_orderness_ms,omitempty"`
 	// A split that has had no unread records for this long stops holding back the watermark. 0 means 5 seconds.
 	IdleMs uint64 `protobuf:"varint,2,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`
@@ -2169,14 +2170,14 @@ type WatermarkStrategy struct {
 	QuietMs uint64 `protobuf:"varint,3,opt,name=quiet_ms,json=quietMs,proto3" json:"quiet_ms,omitempty"`
 	// It never does.
 	NeverQuiet bool `protobuf:"varint,4,opt,name=never_quiet,json=neverQuiet,proto3" json:"never_quiet,omitempty"`
-	// The program assigns timestamps instead of using those of the records.
+	// If set, the program assigns timestamps instead of using the records' own.
 	OwnTimestamps bool `protobuf:"varint,5,opt,name=own_timestamps,json=ownTimestamps,proto3" json:"own_timestamps,omitempty"`
-	// Sources in the same group wait for each other, so that none is ahead of the slowest by more than the maximum drift.
-	// If empty, the source never waits. From cluster version 7 on.
+	// The source's alignment group. Sources in the same group wait for each other, so that none is ahead of the slowest
+	// by more than the maximum drift. If empty, the source never waits. From cluster version 7 on.
 	AlignmentGroup string `protobuf:"bytes,6,opt,name=alignment_group,json=alignmentGroup,proto3" json:"alignment_group,omitempty"`
 	MaxDriftMs     uint64 `protobuf:"varint,7,opt,name=max_drift_ms,json=maxDriftMs,proto3" json:"max_drift_ms,omitempty"`
-	// The source reads only the output of the sink with this uid. It then takes its watermark from that sink instead of
-	// from timestamps. Clusters before version 7 leave it out.
+	// The uid of a sink whose output is all that this source reads. The source then takes its watermark from that sink
+	// instead of from timestamps. Clusters before version 7 omit this field.
 	FollowsSink   string `protobuf:"bytes,8,opt,name=follows_sink,json=followsSink,proto3" json:"follows_sink,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2331,7 +2332,7 @@ type OperatorInput struct {
 	// For a keyed input: the type of the keys, as in StateDescriptor. If empty, the type is unknown, and restored state
 	// is found only if the type stays the same.
 	KeyType string `protobuf:"bytes,3,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
-	// The input is the table of a join. Clusters before version 8 leave it out.
+	// Set if the input is the table side of a join. Clusters before version 8 omit this field.
 	Table         bool `protobuf:"varint,4,opt,name=table,proto3" json:"table,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2452,21 +2453,21 @@ func (x *KeyType) GetType() string {
 // StateDescriptor declares one named keyed state.
 type StateDescriptor struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unique in the operator.
+	// The state's name, unique within the operator.
 	Name string    `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Kind StateKind `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.v1.StateKind" json:"kind,omitempty"`
-	// bytes, string, int64, float64, bool, json, or proto:<full name>.
+	// The value type: bytes, string, int64, float64, bool, json, or proto:<full name>.
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	// The version of the type, which the program raises when it changes the type.
 	TypeVersion uint32    `protobuf:"varint,4,opt,name=type_version,json=typeVersion,proto3" json:"type_version,omitempty"`
 	Ttl         *StateTtl `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// For a map: the type of its keys. The field type is then the type of its values.
+	// For a map: the type of its keys. `type` is then the type of its values.
 	MapKeyType string `protobuf:"bytes,6,opt,name=map_key_type,json=mapKeyType,proto3" json:"map_key_type,omitempty"`
 	// Older versions of the type that the program converts when it reads them. If there are any, each value is prefixed
 	// with the version of its type (docs/protocol.md, 5.12).
 	Migrates []*MigratedType `protobuf:"bytes,7,rep,name=migrates,proto3" json:"migrates,omitempty"`
-	// An earlier release of the client wrote this state, and the program converts it. The cluster leaves the state out of the job unless the
-	// job or the snapshot that it continues from has it.
+	// Set if an earlier release of the client wrote this state and the program converts it. The cluster omits the state
+	// from the job, unless the job or the snapshot that the job continues from already contains the state.
 	OnlyIfRestored bool `protobuf:"varint,8,opt,name=only_if_restored,json=onlyIfRestored,proto3" json:"only_if_restored,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -2561,7 +2562,7 @@ func (x *StateDescriptor) GetOnlyIfRestored() bool {
 // MigratedType is an older version of the type of a state.
 type MigratedType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// It must be lower than the state's type_version.
+	// The older version, which must be lower than the state's type_version.
 	TypeVersion uint32 `protobuf:"varint,1,opt,name=type_version,json=typeVersion,proto3" json:"type_version,omitempty"`
 	// As in StateDescriptor.
 	Type          string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
@@ -2617,7 +2618,7 @@ func (x *MigratedType) GetType() string {
 // corresponds to Flink's OperatorStateStore.
 type OperatorStateDescriptor struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unique in the operator, among its keyed states too.
+	// The state's name. It must be unique among the operator's states, including the keyed ones.
 	Name string            `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Mode OperatorStateMode `protobuf:"varint,2,opt,name=mode,proto3,enum=holdfast.v1.OperatorStateMode" json:"mode,omitempty"`
 	// The type of a list's elements or of a map's values, as in StateDescriptor.
@@ -2626,7 +2627,7 @@ type OperatorStateDescriptor struct {
 	TypeVersion uint32 `protobuf:"varint,4,opt,name=type_version,json=typeVersion,proto3" json:"type_version,omitempty"`
 	// For BROADCAST: the type of the map's keys.
 	MapKeyType string `protobuf:"bytes,5,opt,name=map_key_type,json=mapKeyType,proto3" json:"map_key_type,omitempty"`
-	// As in StateDescriptor, for each element or value of the map.
+	// Older type versions that the program converts, as in StateDescriptor. They apply to each list element or map value.
 	Migrates      []*MigratedType `protobuf:"bytes,6,rep,name=migrates,proto3" json:"migrates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2704,7 +2705,7 @@ func (x *OperatorStateDescriptor) GetMigrates() []*MigratedType {
 	return nil
 }
 
-// StateTtl: Flink's StateTtlConfig, on processing time.
+// StateTtl corresponds to Flink's StateTtlConfig. It uses processing time.
 type StateTtl struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 0: no TTL.
@@ -2769,18 +2770,18 @@ func (x *StateTtl) GetVisibility() TtlVisibility {
 // SourceSpec names what a source reads. It carries no secrets.
 type SourceSpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// kafka, file, datagen, or a connector of the client's own.
+	// The connector's name: kafka, file, datagen, or a connector that the client defines.
 	Connector string `protobuf:"bytes,1,opt,name=connector,proto3" json:"connector,omitempty"`
 	// Kafka topics, or paths.
 	Topics []string `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
-	// For display and for telling two jobs apart. Never secrets.
+	// The source's properties, used for display and to distinguish jobs. They must not contain secrets.
 	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// An alternative to topics: read every topic whose whole name matches, including topics created later.
 	TopicPattern string `protobuf:"bytes,4,opt,name=topic_pattern,json=topicPattern,proto3" json:"topic_pattern,omitempty"`
 	// How often the source looks for new splits. 0 means never.
 	DiscoveryIntervalMs uint64 `protobuf:"varint,5,opt,name=discovery_interval_ms,json=discoveryIntervalMs,proto3" json:"discovery_interval_ms,omitempty"`
-	// Set for a connector of the nodes, from cluster version 11 on. The node that takes the submission writes it, and ignores what a
-	// client has sent.
+	// How the source behaves. Set only for a connector that the nodes provide, from cluster version 11 on. The node that
+	// receives the submission fills in this field, and ignores any value from the client.
 	Traits        *SourceTraits `protobuf:"bytes,6,opt,name=traits,proto3" json:"traits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2865,11 +2866,11 @@ type SourceTraits struct {
 	Bounded bool `protobuf:"varint,1,opt,name=bounded,proto3" json:"bounded,omitempty"`
 	// The records have no timestamps, unless the program assigns some.
 	Untimed bool `protobuf:"varint,2,opt,name=untimed,proto3" json:"untimed,omitempty"`
-	// The source finds its input by listing it, as in a directory.
+	// Set if the source finds its input by listing a location, such as a directory.
 	Lists bool `protobuf:"varint,3,opt,name=lists,proto3" json:"lists,omitempty"`
 	// The time between two listings, or 0 if there is only one.
 	ListingIntervalMs uint64 `protobuf:"varint,4,opt,name=listing_interval_ms,json=listingIntervalMs,proto3" json:"listing_interval_ms,omitempty"`
-	// The offset of a split counts the bytes that were read.
+	// Set if a split's offset is the number of bytes that have been read.
 	CountsBytes bool `protobuf:"varint,5,opt,name=counts_bytes,json=countsBytes,proto3" json:"counts_bytes,omitempty"`
 	// The splits are partitions of Kafka topics, which can be read again from any offset.
 	ReadsTopics   bool `protobuf:"varint,6,opt,name=reads_topics,json=readsTopics,proto3" json:"reads_topics,omitempty"`
@@ -2949,7 +2950,7 @@ func (x *SourceTraits) GetReadsTopics() bool {
 	return false
 }
 
-// SinkSpec is where the records of a sink go.
+// SinkSpec describes where a sink writes its records.
 type SinkSpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For example "kafka".
@@ -2957,14 +2958,14 @@ type SinkSpec struct {
 	Topics    []string `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
 	// Unset: NONE.
 	DeliveryGuarantee DeliveryGuarantee `protobuf:"varint,3,opt,name=delivery_guarantee,json=deliveryGuarantee,proto3,enum=holdfast.v1.DeliveryGuarantee" json:"delivery_guarantee,omitempty"`
-	// For display, and for distinguishing jobs. They must not contain secrets. With EXACTLY_ONCE they configure the
-	// producer on the host, using Kafka's names; the host resolves values of the form ${env:NAME} or ${file:PATH}
-	// (docs/exactly-once.md).
+	// The sink's properties, used for display and to distinguish jobs. They must not contain secrets. With EXACTLY_ONCE
+	// they configure the producer on the host, using Kafka's names; the host resolves values of the form ${env:NAME} or
+	// ${file:PATH} (docs/exactly-once.md).
 	Properties map[string]string `protobuf:"bytes,4,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The topics are for this job alone. With EXACTLY_ONCE, those that the job created are deleted with its state. From cluster
-	// version 6 on.
+	// Set if the topics belong to this job alone. With EXACTLY_ONCE, the topics that the job created are deleted together
+	// with the job's state. From cluster version 6 on.
 	Managed bool `protobuf:"varint,60,opt,name=managed,proto3" json:"managed,omitempty"`
-	// Set for a sink with EXACTLY_ONCE, in the same way as SourceSpec.traits.
+	// How the sink behaves. Set for an EXACTLY_ONCE sink, in the same way as SourceSpec.traits.
 	Traits        *SinkTraits `protobuf:"bytes,5,opt,name=traits,proto3" json:"traits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3053,11 +3054,11 @@ type SinkTraits struct {
 	Upserts bool `protobuf:"varint,3,opt,name=upserts,proto3" json:"upserts,omitempty"`
 	// Output waits for many checkpoints until it fills a file, so it is never stored inline.
 	Rolls bool `protobuf:"varint,4,opt,name=rolls,proto3" json:"rolls,omitempty"`
-	// The sink marks partitions of time as complete, and needs the data time of its output for that.
+	// Set if the sink marks time partitions as complete. To do so, it needs the data time of its output.
 	CompletesPartitions bool `protobuf:"varint,5,opt,name=completes_partitions,json=completesPartitions,proto3" json:"completes_partitions,omitempty"`
 	// The output goes to a function of the job's program.
 	InProgram bool `protobuf:"varint,6,opt,name=in_program,json=inProgram,proto3" json:"in_program,omitempty"`
-	// What people call the target, such as "Table".
+	// The user-facing noun for the sink's target, such as "Table".
 	TargetNoun    string `protobuf:"bytes,7,opt,name=target_noun,json=targetNoun,proto3" json:"target_noun,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3145,12 +3146,12 @@ func (x *SinkTraits) GetTargetNoun() string {
 // CheckpointConfig: Flink's execution.checkpointing.*.
 type CheckpointConfig struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0: checkpoints are disabled.
+	// The time between checkpoints. 0 disables checkpoints.
 	IntervalMs uint64         `protobuf:"varint,1,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
 	Mode       CheckpointMode `protobuf:"varint,2,opt,name=mode,proto3,enum=holdfast.v1.CheckpointMode" json:"mode,omitempty"`
-	// 0 means 10 minutes.
+	// How long a checkpoint may take before it expires. 0 means 10 minutes.
 	TimeoutMs uint64 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
-	// Completed checkpoints that are kept; 0 means 1.
+	// The number of completed checkpoints to keep. 0 means 1.
 	NumRetained uint32 `protobuf:"varint,4,opt,name=num_retained,json=numRetained,proto3" json:"num_retained,omitempty"`
 	// The minimum time from the end of one checkpoint to the start of the next.
 	MinPauseMs uint64 `protobuf:"varint,5,opt,name=min_pause_ms,json=minPauseMs,proto3" json:"min_pause_ms,omitempty"`
@@ -3166,8 +3167,7 @@ type CheckpointConfig struct {
 	Incremental bool `protobuf:"varint,10,opt,name=incremental,proto3" json:"incremental,omitempty"`
 	// The default directory for savepoints. If empty, each savepoint must name a directory.
 	SavepointDirectory string `protobuf:"bytes,11,opt,name=savepoint_directory,json=savepointDirectory,proto3" json:"savepoint_directory,omitempty"`
-	// State of a subtask up to this size goes into the acknowledgement and not into a
-	// file, in bytes; 0 means 20 KiB.
+	// A size in bytes. Subtask state up to this size is stored in the acknowledgement instead of a file. 0 means 20 KiB.
 	InlineThreshold uint64 `protobuf:"varint,12,opt,name=inline_threshold,json=inlineThreshold,proto3" json:"inline_threshold,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -3441,7 +3441,7 @@ func (*NoRestart) Descriptor() ([]byte, []int) {
 
 type FixedDelay struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Restarts before the job fails.
+	// The number of restarts allowed before the job fails.
 	Attempts      uint32 `protobuf:"varint,1,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	DelayMs       uint64 `protobuf:"varint,2,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3497,9 +3497,9 @@ type FailureRate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 0 means 1.
 	MaxFailuresPerInterval uint32 `protobuf:"varint,1,opt,name=max_failures_per_interval,json=maxFailuresPerInterval,proto3" json:"max_failures_per_interval,omitempty"`
-	// 0 means one minute.
+	// The interval in which failures are counted. 0 means one minute.
 	FailureRateIntervalMs uint64 `protobuf:"varint,2,opt,name=failure_rate_interval_ms,json=failureRateIntervalMs,proto3" json:"failure_rate_interval_ms,omitempty"`
-	// 0 means one second.
+	// The delay before a restart. 0 means one second.
 	DelayMs       uint64 `protobuf:"varint,3,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3563,7 +3563,7 @@ type ExponentialDelay struct {
 	BackoffMultiplier float64                `protobuf:"fixed64,3,opt,name=backoff_multiplier,json=backoffMultiplier,proto3" json:"backoff_multiplier,omitempty"`
 	// Running this long without a failure resets the backoff.
 	ResetBackoffThresholdMs uint64 `protobuf:"varint,4,opt,name=reset_backoff_threshold_ms,json=resetBackoffThresholdMs,proto3" json:"reset_backoff_threshold_ms,omitempty"`
-	// The backoff varies by this share in both directions.
+	// The backoff varies by up to this fraction in both directions.
 	JitterFactor float64 `protobuf:"fixed64,5,opt,name=jitter_factor,json=jitterFactor,proto3" json:"jitter_factor,omitempty"`
 	// How many restarts are allowed since the last reset of the backoff before the job fails. 0 means no limit.
 	AttemptsBeforeResetBackoff uint32 `protobuf:"varint,6,opt,name=attempts_before_reset_backoff,json=attemptsBeforeResetBackoff,proto3" json:"attempts_before_reset_backoff,omitempty"`
@@ -3646,8 +3646,9 @@ func (x *ExponentialDelay) GetAttemptsBeforeResetBackoff() uint32 {
 // StateBackend says where working state lives.
 type StateBackend struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// memory (old name jobmanager), filesystem (or hashmap), rocksdb, or the name of a
-	// factory that the nodes have. Empty: rocksdb if checkpoints go to a directory and memory_max_size is 0, else memory.
+	// The backend's name: memory (formerly jobmanager), filesystem (or hashmap), rocksdb, or a factory that is registered
+	// on the nodes. If empty, the backend is rocksdb when checkpoints go to a directory and memory_max_size is 0, and
+	// memory otherwise.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// For the memory backend: the maximum bytes of keys and values in one named state of a subtask. 0 means 5 MiB in a
 	// submission that names the memory backend, and otherwise no limit.
@@ -3728,15 +3729,17 @@ type SubmitRequest struct {
 	ReplacesGeneration uint32 `protobuf:"varint,6,opt,name=replaces_generation,json=replacesGeneration,proto3" json:"replaces_generation,omitempty"`
 	// Start without the existing state and positions of the job's name.
 	Fresh bool `protobuf:"varint,7,opt,name=fresh,proto3" json:"fresh,omitempty"`
-	// States, as UID/NAME, that a new version may leave behind; those of an operator as UID/*.
+	// The states that a new version may discard, each as UID/NAME. UID/* names all states of an operator.
 	DroppedStates []string `protobuf:"bytes,8,rep,name=dropped_states,json=droppedStates,proto3" json:"dropped_states,omitempty"`
 	// Set if the previous answer, or the end of a stream, was SUPERSEDED, so this is not a new start. If the job has
 	// ended meanwhile, the client learns of its end, and no new job is created.
 	StandsBy bool `protobuf:"varint,9,opt,name=stands_by,json=standsBy,proto3" json:"stands_by,omitempty"`
-	// Uids of the operators whose parallelism the program sets by itself: Rescale of the whole job leaves them as they are.
+	// The uids of the operators whose parallelism the program sets explicitly. Rescaling the whole job leaves these
+	// operators unchanged.
 	OwnParallelism []string `protobuf:"bytes,30,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
-	// The program does not say whether checkpoints are incremental, so the cluster sets CheckpointConfig.incremental: a release
-	// that the job already has keeps its setting, and any other one is incremental if its state is on hosts and it has a directory.
+	// Set if the program does not say whether checkpoints are incremental. The cluster then sets
+	// CheckpointConfig.incremental. A release that the job already knows keeps its setting. Any other release is
+	// incremental if its state is on hosts and it has a checkpoint directory.
 	DefaultIncremental bool `protobuf:"varint,40,opt,name=default_incremental,json=defaultIncremental,proto3" json:"default_incremental,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -3849,8 +3852,7 @@ func (x *SubmitRequest) GetDefaultIncremental() bool {
 	return false
 }
 
-// RestoreFrom names a savepoint or a retained checkpoint: Flink's
-// execution.state-recovery.*.
+// RestoreFrom names a savepoint or a retained checkpoint. It corresponds to Flink's execution.state-recovery.*.
 type RestoreFrom struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its directory.
@@ -3860,9 +3862,9 @@ type RestoreFrom struct {
 	ClaimMode             ClaimMode `protobuf:"varint,3,opt,name=claim_mode,json=claimMode,proto3,enum=holdfast.v1.ClaimMode" json:"claim_mode,omitempty"`
 	// What happens to the snapshot's unpublished output, and to the job that wrote it.
 	OutputMode OutputMode `protobuf:"varint,4,opt,name=output_mode,json=outputMode,proto3,enum=holdfast.v1.OutputMode" json:"output_mode,omitempty"`
-	// An alternative to path: the id or name of a job in this cluster whose state is still kept.
+	// An alternative to `path`: the id or name of a job in this cluster whose state is still kept.
 	Job string `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
-	// Which retained checkpoint of that job to restore. 0 means the newest.
+	// Which retained checkpoint of `job` to restore. 0 means the newest.
 	CheckpointId  uint64 `protobuf:"varint,6,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4178,7 +4180,7 @@ type AttachResponse struct {
 	// The active generation, followed by a candidate that waits for streams. Empty if the job does not exist or lacks one
 	// of the operators.
 	Jobs []*AttachedJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	// If jobs is empty, what the program is waiting for, for its log.
+	// If `jobs` is empty, a message for the program's log that says what the program is waiting for.
 	WaitsFor      string `protobuf:"bytes,2,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4228,12 +4230,12 @@ func (x *AttachResponse) GetWaitsFor() string {
 	return ""
 }
 
-// AttachedJob is a generation of a job that wants streams of the program.
+// AttachedJob is a job generation that needs streams from the attaching program.
 type AttachedJob struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	JobId      string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Generation uint32                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	// The total number of subtasks of the operators.
+	// The number of streams needed, which is the total number of subtasks of the attached operators.
 	Streams uint32 `protobuf:"varint,3,opt,name=streams,proto3" json:"streams,omitempty"`
 	// The operators as the job declares them, in the order of the request.
 	Operators []*Operator `protobuf:"bytes,4,rep,name=operators,proto3" json:"operators,omitempty"`
@@ -4394,24 +4396,25 @@ type JobSummary struct {
 	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Status    JobStatus              `protobuf:"varint,3,opt,name=status,proto3,enum=holdfast.v1.JobStatus" json:"status,omitempty"`
 	CreatedMs int64                  `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	// 0 until the job ends.
+	// When the job ended, or 0 if it has not ended.
 	EndedMs                   int64  `protobuf:"varint,5,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
 	Subtasks                  uint32 `protobuf:"varint,6,opt,name=subtasks,proto3" json:"subtasks,omitempty"`
 	SubtasksRunning           uint32 `protobuf:"varint,7,opt,name=subtasks_running,json=subtasksRunning,proto3" json:"subtasks_running,omitempty"`
 	LatestCompletedCheckpoint uint64 `protobuf:"varint,8,opt,name=latest_completed_checkpoint,json=latestCompletedCheckpoint,proto3" json:"latest_completed_checkpoint,omitempty"`
 	Restarts                  uint64 `protobuf:"varint,9,opt,name=restarts,proto3" json:"restarts,omitempty"`
-	// The submission that made the job.
+	// The submission that created the job.
 	SubmissionId string `protobuf:"bytes,10,opt,name=submission_id,json=submissionId,proto3" json:"submission_id,omitempty"`
 	// Why periodic checkpoints are being held back, or empty if they are not.
 	CheckpointsHeld string `protobuf:"bytes,11,opt,name=checkpoints_held,json=checkpointsHeld,proto3" json:"checkpoints_held,omitempty"`
-	// From 1; each new version of a program is a generation of its job.
+	// The generation number, from 1. Each new version of a program is a new generation of its job.
 	Generation uint32 `protobuf:"varint,12,opt,name=generation,proto3" json:"generation,omitempty"`
 	Release    string `protobuf:"bytes,13,opt,name=release,proto3" json:"release,omitempty"`
-	// Records that the job has dropped or set aside in all its generations: the sums of these fields of OperatorTotals.
+	// The records that the job has dropped or set aside in all its generations. Each is the sum of the OperatorTotals
+	// field with the same name.
 	Late         uint64 `protobuf:"varint,14,opt,name=late,proto3" json:"late,omitempty"`
 	Skipped      uint64 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	DeadLettered uint64 `protobuf:"varint,16,opt,name=dead_lettered,json=deadLettered,proto3" json:"dead_lettered,omitempty"`
-	// Only in List: these fields of the newest JobSample.
+	// Copies of the same fields of the newest JobSample. Set only in the response to List.
 	RecordsPerSecond *float64 `protobuf:"fixed64,90,opt,name=records_per_second,json=recordsPerSecond,proto3,oneof" json:"records_per_second,omitempty"`
 	Lag              *int64   `protobuf:"varint,91,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
 	unknownFields    protoimpl.UnknownFields
@@ -4619,14 +4622,15 @@ func (x *ReadHistoryRequest) GetJob() string {
 	return ""
 }
 
-// ReadHistoryResponse also covers earlier generations, and earlier jobs of the same name. Both lists are oldest first.
+// ReadHistoryResponse holds a job's history, including earlier generations and earlier jobs of the same name. Both
+// lists are oldest first.
 type ReadHistoryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// There are none for the time in which the cluster had no leader.
+	// The job's samples. There are none for periods in which the cluster had no leader.
 	Samples []*JobSample `protobuf:"bytes,1,rep,name=samples,proto3" json:"samples,omitempty"`
 	// The usual time between two samples.
 	StepMs uint32 `protobuf:"varint,2,opt,name=step_ms,json=stepMs,proto3" json:"step_ms,omitempty"`
-	// The newest 32 of each kind.
+	// The newest 32 events of each kind.
 	Events        []*JobEvent `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4683,7 +4687,7 @@ func (x *ReadHistoryResponse) GetEvents() []*JobEvent {
 	return nil
 }
 
-// JobSample has the figures of a job at one time. A figure is absent if no subtask reported it.
+// JobSample holds a job's statistics at one point in time. A value is absent if no subtask reported it.
 type JobSample struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	TimeMs int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
@@ -4692,13 +4696,13 @@ type JobSample struct {
 	Restarts uint64 `protobuf:"varint,3,opt,name=restarts,proto3" json:"restarts,omitempty"`
 	// The sum of the late, skipped and dead-lettered records so far.
 	Dropped uint64 `protobuf:"varint,4,opt,name=dropped,proto3" json:"dropped,omitempty"`
-	// Read by the sources.
+	// The rate at which the sources read records.
 	RecordsPerSecond *float64 `protobuf:"fixed64,5,opt,name=records_per_second,json=recordsPerSecond,proto3,oneof" json:"records_per_second,omitempty"`
 	// Unread records at the newest checkpoint.
 	Lag *int64 `protobuf:"varint,6,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
-	// How far the lowest watermark of the last operators is behind the clock.
+	// How far the lowest watermark among the job's final operators lags behind the clock.
 	EventTimeLagMs *int64 `protobuf:"varint,7,opt,name=event_time_lag_ms,json=eventTimeLagMs,proto3,oneof" json:"event_time_lag_ms,omitempty"`
-	// The highest among the subtasks.
+	// The busy time of the busiest subtask.
 	BusyMsPerSecond          *uint32 `protobuf:"varint,8,opt,name=busy_ms_per_second,json=busyMsPerSecond,proto3,oneof" json:"busy_ms_per_second,omitempty"`
 	BackpressuredMsPerSecond *uint32 `protobuf:"varint,9,opt,name=backpressured_ms_per_second,json=backpressuredMsPerSecond,proto3,oneof" json:"backpressured_ms_per_second,omitempty"`
 	unknownFields            protoimpl.UnknownFields
@@ -4803,9 +4807,9 @@ type JobEvent struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	TimeMs int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Kind   JobEventKind           `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.v1.JobEventKind" json:"kind,omitempty"`
-	// For people. It quotes no record.
+	// A human-readable description of the event. It never quotes a record.
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	// Of a FAILURE, without its stack.
+	// For a FAILURE event: the exception, without its stack trace.
 	Exception     *ExceptionRecord `protobuf:"bytes,4,opt,name=exception,proto3" json:"exception,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4974,25 +4978,27 @@ type JobDescription struct {
 	Sinks []*SinkDescription `protobuf:"bytes,8,rep,name=sinks,proto3" json:"sinks,omitempty"`
 	// The job's recent generations, oldest first. Candidates come last.
 	Generations []*Generation `protobuf:"bytes,9,rep,name=generations,proto3" json:"generations,omitempty"`
-	// Only submissions that name the generation which they replace are taken.
+	// If set, the job accepts only submissions that name the generation they replace.
 	Locked bool `protobuf:"varint,10,opt,name=locked,proto3" json:"locked,omitempty"`
 	// What the job needs from its programs before it can run: streams, or the code of an operator. Empty if it waits for
 	// nothing.
 	WaitsFor string `protobuf:"bytes,11,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	// The operators whose parallelism Rescale has changed from the declared value.
 	ParallelismOverrides []*ParallelismOverride `protobuf:"bytes,30,rep,name=parallelism_overrides,json=parallelismOverrides,proto3" json:"parallelism_overrides,omitempty"`
-	// In the order of the specification, followed by operators of earlier generations that dropped records.
+	// The totals of each operator, in the order of the specification. They are followed by the totals of earlier
+	// generations' operators that dropped records.
 	Totals []*OperatorTotals `protobuf:"bytes,31,rep,name=totals,proto3" json:"totals,omitempty"`
-	// The types that the keys of operators had at the newest checkpoint, also where the program declares none.
+	// The operators' key types at the newest checkpoint, including those that the program does not declare.
 	KeyTypes []*KeyType `protobuf:"bytes,90,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
 	// The user who submitted the first generation, and whose quota the job counts against. Empty for an anonymous
 	// submission.
 	Owner string `protobuf:"bytes,40,opt,name=owner,proto3" json:"owner,omitempty"`
-	// What the job, its owner and the cluster use of their quotas, and the nodes whose memory is nearly full mostly because of this job.
+	// The quota usage of the job, its owner and the cluster. Also lists the nodes whose memory is nearly full mostly
+	// because of this job.
 	Usage []*Usage `protobuf:"bytes,41,rep,name=usage,proto3" json:"usage,omitempty"`
-	// The connected processes, and those of the exceptions that the leader still remembers.
+	// The connected processes, and the processes that the exceptions refer to, if the leader still remembers them.
 	Processes []*Process `protobuf:"bytes,80,rep,name=processes,proto3" json:"processes,omitempty"`
-	// Oldest first. From cluster version 11 on.
+	// The job's passes over its Kafka topics, oldest first. From cluster version 11 on.
 	Readings      []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5159,9 +5165,9 @@ func (x *JobDescription) GetReadings() []*Reading {
 type Reading struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Topics that it does not name continue as before.
+	// Where the reading began in each topic. Topics that are not listed continue as before.
 	Starts []*ReadingStart `protobuf:"bytes,2,rep,name=starts,proto3" json:"starts,omitempty"`
-	// The generation that began it; 0 for a seek.
+	// The generation that began the reading, or 0 if a seek began it.
 	Generation uint32 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	// For a seek: the first checkpoint that has the new positions.
 	CheckpointId  uint64 `protobuf:"varint,4,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
@@ -5231,7 +5237,8 @@ func (x *Reading) GetCheckpointId() uint64 {
 type ReadingStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// By partition: the first offset, or -1 if the partition continues as before. Further partitions begin at 0.
+	// The first offset of each partition, or -1 if the partition continues as before. Partitions beyond the end of the
+	// list begin at 0.
 	Offsets       []int64 `protobuf:"zigzag64,2,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5281,7 +5288,7 @@ func (x *ReadingStart) GetOffsets() []int64 {
 	return nil
 }
 
-// ParallelismOverride is the parallelism that an operator has in place of the one that its program declares.
+// ParallelismOverride replaces the parallelism that the program declares for an operator.
 type ParallelismOverride struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -5352,7 +5359,7 @@ func (x *ParallelismOverride) GetAuto() bool {
 	return false
 }
 
-// Generation is one version of a program under the name of a job. Each is a job of its own.
+// Generation is one version of a program that runs under a job name. Each generation is a separate job.
 type Generation struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Number  uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -5363,14 +5370,14 @@ type Generation struct {
 	SubmittedMs int64 `protobuf:"varint,5,opt,name=submitted_ms,json=submittedMs,proto3" json:"submitted_ms,omitempty"`
 	BeganMs     int64 `protobuf:"varint,6,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`
 	EndedMs     int64 `protobuf:"varint,7,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
-	// The earlier generation whose state it restored.
+	// The earlier generation whose state this generation restored.
 	RestoredGeneration uint32 `protobuf:"varint,8,opt,name=restored_generation,json=restoredGeneration,proto3" json:"restored_generation,omitempty"`
 	RestoredCheckpoint uint64 `protobuf:"varint,9,opt,name=restored_checkpoint,json=restoredCheckpoint,proto3" json:"restored_checkpoint,omitempty"`
-	// A description, for the user, of how the specification differs from that generation's.
+	// A description, for the user, of how the specification differs from that of the earlier generation.
 	Difference string `protobuf:"bytes,10,opt,name=difference,proto3" json:"difference,omitempty"`
 	// The time between the previous generation's last record and this generation's first, or 0 if unknown.
 	WithoutOutputMs uint64 `protobuf:"varint,11,opt,name=without_output_ms,json=withoutOutputMs,proto3" json:"without_output_ms,omitempty"`
-	// Why it did not take over, or was replaced again.
+	// Why this generation did not take over, or why it was replaced again.
 	Reason        *Error `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5493,11 +5500,12 @@ func (x *Generation) GetReason() *Error {
 // SinkDescription describes the publishing progress of one subtask of a sink.
 type SinkDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The transactional.id, and the group of the marker: job id/operator uid/index.
+	// The sink's id, in the form job id/operator uid/index. It is also the transactional.id, and the group of the sink's
+	// marker.
 	Id           string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	OperatorUid  string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	SubtaskIndex uint32 `protobuf:"varint,3,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
-	// The sink's initial marker is written.
+	// Set once the sink's initial marker has been written.
 	Opened bool `protobuf:"varint,4,opt,name=opened,proto3" json:"opened,omitempty"`
 	// The newest checkpoint whose output is published, or 0.
 	Published uint64 `protobuf:"varint,5,opt,name=published,proto3" json:"published,omitempty"`
@@ -5505,7 +5513,7 @@ type SinkDescription struct {
 	Units   uint32 `protobuf:"varint,6,opt,name=units,proto3" json:"units,omitempty"`
 	Bytes   uint64 `protobuf:"varint,7,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Records uint64 `protobuf:"varint,8,opt,name=records,proto3" json:"records,omitempty"`
-	// The node that publishes.
+	// The node that publishes the sink's output.
 	NodeId string `protobuf:"bytes,9,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// Why publishing is stalled until the cause is fixed or the user decides.
 	Problem *Error `protobuf:"bytes,10,opt,name=problem,proto3" json:"problem,omitempty"`
@@ -5514,18 +5522,19 @@ type SinkDescription struct {
 	NodeName string `protobuf:"bytes,12,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// The newest checkpoint whose output is not published, or 0.
 	Newest uint64 `protobuf:"varint,13,opt,name=newest,proto3" json:"newest,omitempty"`
-	// Where its output goes, which RedirectSink may have changed.
+	// The topics that the sink writes to. RedirectSink may have changed them.
 	Topics           []string `protobuf:"bytes,14,rep,name=topics,proto3" json:"topics,omitempty"`
 	BootstrapServers string   `protobuf:"bytes,15,opt,name=bootstrap_servers,json=bootstrapServers,proto3" json:"bootstrap_servers,omitempty"`
-	// The name of the connector. For a gathered sink, topics has the target, such as a table, a directory or the operator's uid.
+	// The name of the connector. For a gathered sink (see SinkTraits), `topics` holds the target, such as a table, a
+	// directory or the operator's uid.
 	Connector string `protobuf:"bytes,16,opt,name=connector,proto3" json:"connector,omitempty"`
 	// The database of a postgres sink.
 	Url string `protobuf:"bytes,17,opt,name=url,proto3" json:"url,omitempty"`
 	// Rows that the target rejected, and that were skipped or kept as dead letters.
 	RejectedRows uint64 `protobuf:"varint,18,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"`
-	// Fields without a column that were dropped because of unknown-fields: ignore.
+	// The number of fields that were dropped because they have no column and the sink has `unknown-fields: ignore`.
 	DroppedFields uint64 `protobuf:"varint,19,opt,name=dropped_fields,json=droppedFields,proto3" json:"dropped_fields,omitempty"`
-	// Absent if the sink's specification has none.
+	// The traits from the sink's specification, or absent if it has none.
 	Traits        *SinkTraits `protobuf:"bytes,20,opt,name=traits,proto3" json:"traits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5706,14 +5715,14 @@ type SubtaskDescription struct {
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Index       uint32                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Status      SubtaskStatus          `protobuf:"varint,3,opt,name=status,proto3,enum=holdfast.v1.SubtaskStatus" json:"status,omitempty"`
-	// Index of the subtask's newest Assign in the log; 0: never assigned.
+	// The log index of the subtask's newest Assign, or 0 if the subtask was never assigned.
 	Attempt            uint64 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	FencingToken       uint64 `protobuf:"varint,5,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	LastSeq            uint64 `protobuf:"varint,6,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	NodeId             string `protobuf:"bytes,7,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	InstanceId         string `protobuf:"bytes,8,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
 	RestoredCheckpoint uint64 `protobuf:"varint,9,opt,name=restored_checkpoint,json=restoredCheckpoint,proto3" json:"restored_checkpoint,omitempty"`
-	// Positions in the newest completed checkpoint, else the start positions.
+	// The source positions in the newest completed checkpoint, or the start positions if there is none.
 	Positions     []*Position  `protobuf:"bytes,10,rep,name=positions,proto3" json:"positions,omitempty"`
 	States        []*StateSize `protobuf:"bytes,11,rep,name=states,proto3" json:"states,omitempty"`
 	KeyGroupStart uint32       `protobuf:"varint,12,opt,name=key_group_start,json=keyGroupStart,proto3" json:"key_group_start,omitempty"`
@@ -5722,9 +5731,9 @@ type SubtaskDescription struct {
 	// The Hello.process_id of the process that runs the subtask.
 	ProcessId string `protobuf:"bytes,14,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
 	NodeName  string `protobuf:"bytes,15,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
-	// How many splits it has.
+	// The number of splits that the subtask reads.
 	Splits uint32 `protobuf:"varint,16,opt,name=splits,proto3" json:"splits,omitempty"`
-	// Absent until the leader has received a report.
+	// The subtask's throughput. Absent until the leader has received a report.
 	Flow *SubtaskFlow `protobuf:"bytes,17,opt,name=flow,proto3" json:"flow,omitempty"`
 	// Set while the subtask restores its state or uploads it for a checkpoint, once that has taken a second.
 	Transfer      *StateTransfer `protobuf:"bytes,25,opt,name=transfer,proto3" json:"transfer,omitempty"`
@@ -5891,13 +5900,13 @@ func (x *SubtaskDescription) GetTransfer() *StateTransfer {
 // StateTransfer is the progress of a restore, or of the upload for a checkpoint.
 type StateTransfer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The checkpoint that is uploaded; 0 for a restore.
+	// The checkpoint that is being uploaded, or 0 for a restore.
 	UploadCheckpointId uint64 `protobuf:"varint,1,opt,name=upload_checkpoint_id,json=uploadCheckpointId,proto3" json:"upload_checkpoint_id,omitempty"`
-	// Read from the checkpoint storage so far, or written to it.
+	// The number of bytes read from or written to the checkpoint storage so far.
 	Bytes uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	// The size of what is restored; 0: not known. Files that the node already has are not read.
+	// The total size of the state being restored, or 0 if unknown. Files that the node already has are not read.
 	TotalBytes uint64 `protobuf:"varint,3,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
-	// Loaded so far, if the state is rebuilt entry by entry.
+	// The number of entries loaded so far, if the state is rebuilt entry by entry.
 	Entries       uint64 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
 	ElapsedMs     uint64 `protobuf:"varint,5,opt,name=elapsed_ms,json=elapsedMs,proto3" json:"elapsed_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5979,7 +5988,7 @@ type SubtaskFlow struct {
 	// The records sent to other subtasks. Absent if there is no downstream subtask.
 	RecordsOutPerSecond *float64 `protobuf:"fixed64,3,opt,name=records_out_per_second,json=recordsOutPerSecond,proto3,oneof" json:"records_out_per_second,omitempty"`
 	BytesOutPerSecond   *float64 `protobuf:"fixed64,4,opt,name=bytes_out_per_second,json=bytesOutPerSecond,proto3,oneof" json:"bytes_out_per_second,omitempty"`
-	// The three add up to 1000. Absent where the client does not measure them.
+	// The busy, idle and backpressured times, which add up to 1000. Absent if the client does not measure them.
 	BusyMsPerSecond          *uint32 `protobuf:"varint,5,opt,name=busy_ms_per_second,json=busyMsPerSecond,proto3,oneof" json:"busy_ms_per_second,omitempty"`
 	IdleMsPerSecond          *uint32 `protobuf:"varint,6,opt,name=idle_ms_per_second,json=idleMsPerSecond,proto3,oneof" json:"idle_ms_per_second,omitempty"`
 	BackpressuredMsPerSecond *uint32 `protobuf:"varint,7,opt,name=backpressured_ms_per_second,json=backpressuredMsPerSecond,proto3,oneof" json:"backpressured_ms_per_second,omitempty"`
@@ -5998,7 +6007,7 @@ type SubtaskFlow struct {
 	// The totals of the chain's operators since the attempt began. Empty in the answers of JobService: see
 	// JobDescription.totals.
 	Totals []*OperatorTotals `protobuf:"bytes,44,rep,name=totals,proto3" json:"totals,omitempty"`
-	// The functions of the chain. Empty if the client does not measure them.
+	// The time spent in each function of the chain. Empty if the client does not measure it.
 	Functions     []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6139,7 +6148,7 @@ func (x *SubtaskFlow) GetFunctions() []*FunctionTime {
 	return nil
 }
 
-// HotKey is a key that many records of a subtask have.
+// HotKey is a key that occurs in many of a subtask's records.
 type HotKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The first 100 bytes of the key, encoded as in state.
@@ -6201,7 +6210,7 @@ type StateSize struct {
 	Bytes      uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Entries    uint64 `protobuf:"varint,3,opt,name=entries,proto3" json:"entries,omitempty"`
 	LimitBytes uint64 `protobuf:"varint,4,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"`
-	// The state is on a host that does not count it: bytes and entries are 0.
+	// Set if the state's host does not measure its size. `bytes` and `entries` are then 0.
 	Unknown       bool `protobuf:"varint,5,opt,name=unknown,proto3" json:"unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6279,10 +6288,10 @@ type ExceptionRecord struct {
 	SubtaskIndex uint32                 `protobuf:"varint,3,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
 	Attempt      uint64                 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	NodeId       string                 `protobuf:"bytes,5,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// metadata["stack"] may name the place.
+	// The error. Its metadata["stack"] may say where in the code it occurred.
 	Error          *Error         `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`
 	ExceptionClass ExceptionClass `protobuf:"varint,7,opt,name=exception_class,json=exceptionClass,proto3,enum=holdfast.v1.ExceptionClass" json:"exception_class,omitempty"`
-	// Name of the node at that time.
+	// The name of the node when the exception occurred.
 	NodeName string `protobuf:"bytes,8,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// The Hello.process_id of the process that ran the attempt.
 	ProcessId     string `protobuf:"bytes,9,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
@@ -6387,10 +6396,10 @@ type CheckpointCounts struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Triggered uint64                 `protobuf:"varint,1,opt,name=triggered,proto3" json:"triggered,omitempty"`
 	Completed uint64                 `protobuf:"varint,2,opt,name=completed,proto3" json:"completed,omitempty"`
-	// Failed, in Flink's words.
+	// The number of aborted checkpoints, which Flink calls failed.
 	Aborted    uint64 `protobuf:"varint,3,opt,name=aborted,proto3" json:"aborted,omitempty"`
 	InProgress uint64 `protobuf:"varint,4,opt,name=in_progress,json=inProgress,proto3" json:"in_progress,omitempty"`
-	// Times that subtasks began again from a completed checkpoint.
+	// The number of times that subtasks restarted from a completed checkpoint.
 	Restored      uint64 `protobuf:"varint,5,opt,name=restored,proto3" json:"restored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6469,15 +6478,16 @@ type Position struct {
 	NextOffset int64                  `protobuf:"varint,3,opt,name=next_offset,json=nextOffset,proto3" json:"next_offset,omitempty"`
 	// Kafka's leader epoch of the last record read, -1 if unknown.
 	LeaderEpoch int32 `protobuf:"varint,4,opt,name=leader_epoch,json=leaderEpoch,proto3" json:"leader_epoch,omitempty"`
-	// The end of the split as the reader knew it at the time, or absent if unknown. For display.
+	// The split's end offset as the reader knew it when the position was recorded, or absent if unknown. For display
+	// only.
 	HighWatermark *int64 `protobuf:"varint,5,opt,name=high_watermark,json=highWatermark,proto3,oneof" json:"high_watermark,omitempty"`
 	// Kafka's ids of the topic (16 bytes) and of the cluster. An offset is meaningless in a recreated topic or in another
 	// cluster. The ids are empty if unknown, as with brokers without ids and older clients. A client need send them only
 	// in the first position of each topic.
 	TopicId   []byte `protobuf:"bytes,6,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
 	ClusterId string `protobuf:"bytes,7,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// Of a job with event time: the highest timestamp of the records before next_offset that were processed. The host adds it. From cluster
-	// version 6 on.
+	// For a job with event time: the highest timestamp among the processed records before next_offset. The host fills in
+	// this field. From cluster version 6 on.
 	MaxTimestampMs *int64 `protobuf:"zigzag64,20,opt,name=max_timestamp_ms,json=maxTimestampMs,proto3,oneof" json:"max_timestamp_ms,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -6795,7 +6805,7 @@ func (x *ResumeResponse) GetStatus() JobStatus {
 type TriggerCheckpointRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// As in CancelRequest: the same id again answers with the same operation.
+	// An id that makes the call idempotent, as in CancelRequest. Repeating the id returns the same operation.
 	RequestId     string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6902,7 +6912,7 @@ type TriggerSavepointRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// As in CancelRequest.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Empty: the job's savepoint directory.
+	// The directory for the savepoint. If empty, the job's savepoint directory is used.
 	Directory     string `protobuf:"bytes,3,opt,name=directory,proto3" json:"directory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7026,11 +7036,11 @@ type StopRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// As in CancelRequest.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Empty: the job's savepoint directory.
+	// The directory for the savepoint. If empty, the job's savepoint directory is used.
 	Directory string `protobuf:"bytes,3,opt,name=directory,proto3" json:"directory,omitempty"`
 	// Fire all pending timers and windows first. The savepoint is then not suitable for resuming the job.
 	Drain bool `protobuf:"varint,4,opt,name=drain,proto3" json:"drain,omitempty"`
-	// End as CANCELED and not as FINISHED: Flink's cancel with savepoint.
+	// End the job as CANCELED instead of FINISHED, like Flink's cancel with savepoint.
 	Cancel        bool `protobuf:"varint,5,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7756,7 +7766,7 @@ func (x *StatsSummary) GetSum() uint64 {
 	return 0
 }
 
-// Checkpoint is one checkpoint of a job and its one outcome.
+// Checkpoint describes one checkpoint of a job, and its outcome.
 type Checkpoint struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Id          uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -7765,7 +7775,7 @@ type Checkpoint struct {
 	TriggeredMs int64                  `protobuf:"varint,4,opt,name=triggered_ms,json=triggeredMs,proto3" json:"triggered_ms,omitempty"`
 	EndedMs     int64                  `protobuf:"varint,5,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
 	Acks        []*SubtaskAck          `protobuf:"bytes,6,rep,name=acks,proto3" json:"acks,omitempty"`
-	// Why it was aborted.
+	// Why the checkpoint was aborted.
 	Reason *Error `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The checkpoint's state is still kept, so the job can be restored from it.
 	Retained bool `protobuf:"varint,8,opt,name=retained,proto3" json:"retained,omitempty"`
@@ -7781,7 +7791,7 @@ type Checkpoint struct {
 	SavepointPath      string `protobuf:"bytes,14,opt,name=savepoint_path,json=savepointPath,proto3" json:"savepoint_path,omitempty"`
 	// Why the export failed. The checkpoint itself is still valid.
 	ExportError *Error `protobuf:"bytes,15,opt,name=export_error,json=exportError,proto3" json:"export_error,omitempty"`
-	// Savepoints that were made of the same checkpoint before.
+	// Earlier savepoints that were made from the same checkpoint.
 	EarlierSavepointPaths []string `protobuf:"bytes,16,rep,name=earlier_savepoint_paths,json=earlierSavepointPaths,proto3" json:"earlier_savepoint_paths,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
@@ -7929,11 +7939,11 @@ func (x *Checkpoint) GetEarlierSavepointPaths() []string {
 	return nil
 }
 
-// StateHandle is a part of a snapshot: a file of the checkpoint storage, or bytes.
-// The parts of a subtask are in the order in which they are restored.
+// StateHandle is one part of a snapshot: either a file in the checkpoint storage, or inline bytes. A subtask's parts
+// are listed in the order in which they are restored.
 type StateHandle struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Relative to the job's directory. Empty: the bytes are inline.
+	// The file's path, relative to the job's directory. Empty if the bytes are inline.
 	File string `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
 	Size uint64 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
 	// SHA-256 of the content.
@@ -7941,10 +7951,10 @@ type StateHandle struct {
 	Inline []byte `protobuf:"bytes,4,opt,name=inline,proto3" json:"inline,omitempty"`
 	// The format, which decides who can read the part: canonical, or a backend's own format.
 	Format string `protobuf:"bytes,5,opt,name=format,proto3" json:"format,omitempty"`
-	// The backend's own name for it.
+	// The backend's own name for this part.
 	Name string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
-	// The file was written for an older checkpoint, and is shared with it. Not set in
-	// the ack that names it first.
+	// Set if the file was written for an older checkpoint and is shared with that checkpoint. Not set in the first ack
+	// that names the file.
 	Shared bool `protobuf:"varint,7,opt,name=shared,proto3" json:"shared,omitempty"`
 	// Set on the first part if the snapshot contains lists or maps that are stored entry by entry.
 	Divided       bool `protobuf:"varint,20,opt,name=divided,proto3" json:"divided,omitempty"`
@@ -8038,7 +8048,7 @@ func (x *StateHandle) GetDivided() bool {
 	return false
 }
 
-// SubtaskAck is what one subtask contributed.
+// SubtaskAck describes what one subtask contributed to a checkpoint.
 type SubtaskAck struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
@@ -8051,14 +8061,15 @@ type SubtaskAck struct {
 	StateBytes uint64 `protobuf:"varint,7,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	// The size of the keys and values flushed since the subtask's last ack, or since its assignment.
 	FlushedBytes uint64 `protobuf:"varint,8,opt,name=flushed_bytes,json=flushedBytes,proto3" json:"flushed_bytes,omitempty"`
-	// Absent where the host could not measure: the subtask had finished.
+	// How long each phase of the checkpoint took. Absent if the subtask had finished, so that the host could not measure
+	// it.
 	Times *SubtaskCheckpointTimes `protobuf:"bytes,9,opt,name=times,proto3" json:"times,omitempty"`
 	// The snapshot parts of a backend on hosts, and the operator state of any backend. Empty in the answers of
 	// JobService.
 	Handles []*StateHandle `protobuf:"bytes,10,rep,name=handles,proto3" json:"handles,omitempty"`
 	// Bytes that were written for this checkpoint alone.
 	UploadedBytes uint64 `protobuf:"varint,11,opt,name=uploaded_bytes,json=uploadedBytes,proto3" json:"uploaded_bytes,omitempty"`
-	// Output for sinks of the guarantee EXACTLY_ONCE.
+	// The output for EXACTLY_ONCE sinks, in records and in bytes.
 	OutputRecords uint64 `protobuf:"varint,12,opt,name=output_records,json=outputRecords,proto3" json:"output_records,omitempty"`
 	OutputBytes   uint64 `protobuf:"varint,13,opt,name=output_bytes,json=outputBytes,proto3" json:"output_bytes,omitempty"`
 	// The bytes of in-flight records in the subtask's snapshot. From cluster version 6 on.
@@ -8213,8 +8224,7 @@ func (x *SubtaskAck) GetTotals() []*OperatorTotals {
 	return nil
 }
 
-// SubtaskCheckpointTimes is how long the parts of a checkpoint took for one
-// subtask, as its host saw it.
+// SubtaskCheckpointTimes holds the durations of a checkpoint's phases for one subtask, as measured by its host.
 type SubtaskCheckpointTimes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The time from the trigger to the first barrier: until the barrier is sent to a source's client, or until it arrives
@@ -8232,7 +8242,7 @@ type SubtaskCheckpointTimes struct {
 	// The watermark at the barrier, in ms since 1970. An attempt that restores the checkpoint continues from there.
 	WatermarkMs *int64 `protobuf:"zigzag64,40,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
 	// The newest watermark that had been passed downstream at the barrier (the minimum value for none), and whether it
-	// was idle. Set only in jobs with WatermarkStrategy.follows_sink, and where it is behind watermark_ms.
+	// was idle. Set only in jobs with WatermarkStrategy.follows_sink, and only if it is behind watermark_ms.
 	PassedWatermarkMs *int64 `protobuf:"zigzag64,41,opt,name=passed_watermark_ms,json=passedWatermarkMs,proto3,oneof" json:"passed_watermark_ms,omitempty"`
 	PassedIdle        bool   `protobuf:"varint,42,opt,name=passed_idle,json=passedIdle,proto3" json:"passed_idle,omitempty"`
 	// The data time at the barrier, or the minimum value for none. If absent, it equals watermark_ms. From cluster
@@ -8240,13 +8250,14 @@ type SubtaskCheckpointTimes struct {
 	DataTimeMs *int64 `protobuf:"zigzag64,43,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// The data time that had been passed downstream at the barrier. If absent, it equals passed_watermark_ms.
 	PassedDataTimeMs *int64 `protobuf:"zigzag64,44,opt,name=passed_data_time_ms,json=passedDataTimeMs,proto3,oneof" json:"passed_data_time_ms,omitempty"`
-	// The subtask had been idle for a minute.
+	// Set if the subtask had been idle for a minute at the barrier.
 	PassedSettled bool `protobuf:"varint,45,opt,name=passed_settled,json=passedSettled,proto3" json:"passed_settled,omitempty"`
-	// The subtask had nothing that it could read. From cluster version 11 on, as are the next two.
+	// Set if the subtask had no input to read at the barrier. This field and the next two need cluster version 11.
 	PassedVacant bool `protobuf:"varint,46,opt,name=passed_vacant,json=passedVacant,proto3" json:"passed_vacant,omitempty"`
 	// The input had ended, and windows and joins had fired up to this time.
 	EndedThroughMs *int64 `protobuf:"zigzag64,47,opt,name=ended_through_ms,json=endedThroughMs,proto3,oneof" json:"ended_through_ms,omitempty"`
-	// The windows and joins were kept for a next run, which continues at watermark_ms and data_time_ms.
+	// Set if the state of the windows and joins was kept for a later run, which continues at watermark_ms and
+	// data_time_ms.
 	Kept          bool `protobuf:"varint,48,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8697,9 +8708,9 @@ type DiscardOutputRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// SinkDescription.id.
 	SinkId string `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
-	// Discard the output up to this checkpoint. If records is set, discard only those records of this checkpoint.
+	// Discard the output up to this checkpoint. If `records` is set, discard only those records of this checkpoint.
 	Checkpoint uint64 `protobuf:"varint,3,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
-	// Records of the output of the checkpoint, counted from 1.
+	// The records to discard, numbered from 1 within the checkpoint's output.
 	Records       []uint64 `protobuf:"varint,4,rep,packed,name=records,proto3" json:"records,omitempty"`
 	RequestId     string   `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -8813,7 +8824,7 @@ type ReadOutputRequest struct {
 	// SinkDescription.id.
 	SinkId     string `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
 	Checkpoint uint64 `protobuf:"varint,3,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
-	// Counted from 1 in the checkpoint's output.
+	// The record to read, numbered from 1 within the checkpoint's output.
 	Record        uint64 `protobuf:"varint,4,opt,name=record,proto3" json:"record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8943,7 +8954,7 @@ type RollbackRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// As in CancelRequest.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// 0 means the generation before the current one.
+	// The generation to roll back to. 0 means the generation before the current one.
 	Generation uint32 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	// Start from the state that the current generation took over, not from its newest state. Output since then is emitted
 	// again.
@@ -9012,7 +9023,7 @@ func (x *RollbackRequest) GetFromTakeOver() bool {
 
 type RollbackResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The new generation, which has the program of the earlier one.
+	// The new generation, which runs the program of the generation that was rolled back to.
 	Generation    uint32 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	JobId         string `protobuf:"bytes,2,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -9252,9 +9263,10 @@ type RescaleRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// As in CancelRequest.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Empty: all operators whose parallelism the program does not set by itself.
+	// The operator to rescale. If empty, all operators whose parallelism the program does not set explicitly are
+	// rescaled.
 	OperatorUid string `protobuf:"bytes,3,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// 0 restores the parallelism that the program declares.
+	// The new parallelism. 0 restores the parallelism that the program declares.
 	Parallelism   uint32 `protobuf:"varint,4,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9320,7 +9332,7 @@ func (x *RescaleRequest) GetParallelism() uint32 {
 
 type RescaleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job at the new parallelism.
+	// The id of the job that runs at the new parallelism.
 	JobId         string               `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Changes       []*ParallelismChange `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -9440,7 +9452,7 @@ func (x *ParallelismChange) GetDeclared() uint32 {
 	return 0
 }
 
-// SeekTarget is where a source continues.
+// SeekTarget says where a source continues reading after a seek.
 type SeekTarget struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to To:
@@ -9540,7 +9552,7 @@ type SeekTarget_Latest struct {
 }
 
 type SeekTarget_TimeMs struct {
-	// At the first record with this time or a later one, ms since 1970.
+	// Continue at the first record whose timestamp is at or after this time, in ms since 1970.
 	TimeMs int64 `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3,oneof"`
 }
 
@@ -9556,7 +9568,7 @@ func (*SeekTarget_TimeMs) isSeekTarget_To() {}
 
 func (*SeekTarget_Offsets) isSeekTarget_To() {}
 
-// SeekOffsets names next offsets. Splits that it does not name stay where they are.
+// SeekOffsets lists the next offset to read for each split. Splits that are not listed keep their positions.
 type SeekOffsets struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Positions     []*Position            `protobuf:"bytes,1,rep,name=positions,proto3" json:"positions,omitempty"`

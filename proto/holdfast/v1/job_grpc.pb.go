@@ -52,18 +52,17 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// JobService is the administration of jobs. Any node answers; a node that is
-// not the leader forwards to it.
+// JobService administers jobs. Any node accepts calls, and a node that is not the leader forwards them to the leader.
 type JobServiceClient interface {
-	// Submit creates a job, or joins the running job with the same name and specification. ALREADY_EXISTS:
-	// JOB_SPEC_DIFFERS, JOB_TERMINATED.
+	// Submit creates a job, or joins the running job with the same name and specification. It can fail with
+	// ALREADY_EXISTS, for the reason JOB_SPEC_DIFFERS or JOB_TERMINATED.
 	Submit(ctx context.Context, in *SubmitRequest, opts ...grpc.CallOption) (*SubmitResponse, error)
-	// Attach is called by a program that implements some operators of another program's job, and returns where its
-	// streams are needed. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
+	// Attach is called by a program that implements some operators of another program's job. It returns the generations
+	// of that job that need the caller's streams. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
 	Attach(ctx context.Context, in *AttachRequest, opts ...grpc.CallOption) (*AttachResponse, error)
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
-	// ReadHistory returns the figures of a job's last hour, and its timeline.
+	// ReadHistory returns a job's statistics for the last hour, and its timeline.
 	ReadHistory(ctx context.Context, in *ReadHistoryRequest, opts ...grpc.CallOption) (*ReadHistoryResponse, error)
 	// Cancel ends a job. Its checkpoints are deleted.
 	Cancel(ctx context.Context, in *CancelRequest, opts ...grpc.CallOption) (*CancelResponse, error)
@@ -82,10 +81,10 @@ type JobServiceClient interface {
 	GetOperation(ctx context.Context, in *GetOperationRequest, opts ...grpc.CallOption) (*GetOperationResponse, error)
 	// ListCheckpoints returns a job's recent checkpoints, newest first.
 	ListCheckpoints(ctx context.Context, in *ListCheckpointsRequest, opts ...grpc.CallOption) (*ListCheckpointsResponse, error)
-	// DescribeCheckpoint returns the sizes and durations of each subtask's part in one recent checkpoint. NOT_FOUND:
-	// CHECKPOINT_NOT_FOUND.
+	// DescribeCheckpoint returns the sizes and durations of each subtask's part in one recent checkpoint. It can fail
+	// with NOT_FOUND, for the reason CHECKPOINT_NOT_FOUND.
 	DescribeCheckpoint(ctx context.Context, in *DescribeCheckpointRequest, opts ...grpc.CallOption) (*DescribeCheckpointResponse, error)
-	// Watch sends the job's description at once and at every change until it ends.
+	// Watch sends the job's description immediately, and again on every change, until the job ends.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 	// ListMetrics returns the metrics of the job's user code.
 	ListMetrics(ctx context.Context, in *ListMetricsRequest, opts ...grpc.CallOption) (*ListMetricsResponse, error)
@@ -93,10 +92,9 @@ type JobServiceClient interface {
 	Peek(ctx context.Context, in *PeekRequest, opts ...grpc.CallOption) (*PeekResponse, error)
 	// ReadLogs returns the recent log lines of the job's programs.
 	ReadLogs(ctx context.Context, in *ReadLogsRequest, opts ...grpc.CallOption) (*ReadLogsResponse, error)
-	// ResolveSink decides for a sink whose marker is gone whether its newest output is in
-	// the topics.
+	// ResolveSink tells a sink whose marker is lost whether its newest output has already reached the topics.
 	ResolveSink(ctx context.Context, in *ResolveSinkRequest, opts ...grpc.CallOption) (*ResolveSinkResponse, error)
-	// RedirectSink sends the output of a sink to other topics, or to another cluster of Kafka.
+	// RedirectSink sends the output of a sink to other topics, or to another Kafka cluster.
 	RedirectSink(ctx context.Context, in *RedirectSinkRequest, opts ...grpc.CallOption) (*RedirectSinkResponse, error)
 	// DiscardOutput discards output that waits to be published.
 	DiscardOutput(ctx context.Context, in *DiscardOutputRequest, opts ...grpc.CallOption) (*DiscardOutputResponse, error)
@@ -406,18 +404,17 @@ func (c *jobServiceClient) ReportProcessExit(ctx context.Context, in *ReportProc
 // All implementations must embed UnimplementedJobServiceServer
 // for forward compatibility.
 //
-// JobService is the administration of jobs. Any node answers; a node that is
-// not the leader forwards to it.
+// JobService administers jobs. Any node accepts calls, and a node that is not the leader forwards them to the leader.
 type JobServiceServer interface {
-	// Submit creates a job, or joins the running job with the same name and specification. ALREADY_EXISTS:
-	// JOB_SPEC_DIFFERS, JOB_TERMINATED.
+	// Submit creates a job, or joins the running job with the same name and specification. It can fail with
+	// ALREADY_EXISTS, for the reason JOB_SPEC_DIFFERS or JOB_TERMINATED.
 	Submit(context.Context, *SubmitRequest) (*SubmitResponse, error)
-	// Attach is called by a program that implements some operators of another program's job, and returns where its
-	// streams are needed. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
+	// Attach is called by a program that implements some operators of another program's job. It returns the generations
+	// of that job that need the caller's streams. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
 	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
-	// ReadHistory returns the figures of a job's last hour, and its timeline.
+	// ReadHistory returns a job's statistics for the last hour, and its timeline.
 	ReadHistory(context.Context, *ReadHistoryRequest) (*ReadHistoryResponse, error)
 	// Cancel ends a job. Its checkpoints are deleted.
 	Cancel(context.Context, *CancelRequest) (*CancelResponse, error)
@@ -436,10 +433,10 @@ type JobServiceServer interface {
 	GetOperation(context.Context, *GetOperationRequest) (*GetOperationResponse, error)
 	// ListCheckpoints returns a job's recent checkpoints, newest first.
 	ListCheckpoints(context.Context, *ListCheckpointsRequest) (*ListCheckpointsResponse, error)
-	// DescribeCheckpoint returns the sizes and durations of each subtask's part in one recent checkpoint. NOT_FOUND:
-	// CHECKPOINT_NOT_FOUND.
+	// DescribeCheckpoint returns the sizes and durations of each subtask's part in one recent checkpoint. It can fail
+	// with NOT_FOUND, for the reason CHECKPOINT_NOT_FOUND.
 	DescribeCheckpoint(context.Context, *DescribeCheckpointRequest) (*DescribeCheckpointResponse, error)
-	// Watch sends the job's description at once and at every change until it ends.
+	// Watch sends the job's description immediately, and again on every change, until the job ends.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	// ListMetrics returns the metrics of the job's user code.
 	ListMetrics(context.Context, *ListMetricsRequest) (*ListMetricsResponse, error)
@@ -447,10 +444,9 @@ type JobServiceServer interface {
 	Peek(context.Context, *PeekRequest) (*PeekResponse, error)
 	// ReadLogs returns the recent log lines of the job's programs.
 	ReadLogs(context.Context, *ReadLogsRequest) (*ReadLogsResponse, error)
-	// ResolveSink decides for a sink whose marker is gone whether its newest output is in
-	// the topics.
+	// ResolveSink tells a sink whose marker is lost whether its newest output has already reached the topics.
 	ResolveSink(context.Context, *ResolveSinkRequest) (*ResolveSinkResponse, error)
-	// RedirectSink sends the output of a sink to other topics, or to another cluster of Kafka.
+	// RedirectSink sends the output of a sink to other topics, or to another Kafka cluster.
 	RedirectSink(context.Context, *RedirectSinkRequest) (*RedirectSinkResponse, error)
 	// DiscardOutput discards output that waits to be published.
 	DiscardOutput(context.Context, *DiscardOutputRequest) (*DiscardOutputResponse, error)

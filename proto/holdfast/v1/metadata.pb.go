@@ -25,9 +25,9 @@ type SnapshotKind int32
 
 const (
 	SnapshotKind_SNAPSHOT_KIND_UNSPECIFIED SnapshotKind = 0
-	// Belongs to the system. Paths are relative to the job's directory.
+	// A checkpoint, which the system owns. Paths are relative to the job's directory.
 	SnapshotKind_SNAPSHOT_KIND_CHECKPOINT SnapshotKind = 1
-	// Belongs to the user. Paths are relative to the directory of _metadata.
+	// A savepoint, which the user owns. Paths are relative to the directory of _metadata.
 	SnapshotKind_SNAPSHOT_KIND_SAVEPOINT SnapshotKind = 2
 )
 
@@ -76,7 +76,7 @@ func (SnapshotKind) EnumDescriptor() ([]byte, []int) {
 // file that it names exists. stateserver/storage/DESIGN.md describes the framing.
 type CheckpointMetadata struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The release that wrote it.
+	// The Holdfast release that wrote this file.
 	HoldfastVersion string `protobuf:"bytes,1,opt,name=holdfast_version,json=holdfastVersion,proto3" json:"holdfast_version,omitempty"`
 	// 32 hexadecimal digits.
 	JobId   string `protobuf:"bytes,2,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -87,13 +87,13 @@ type CheckpointMetadata struct {
 	// When the checkpoint began, ms since 1970.
 	TimestampMs int64        `protobuf:"varint,6,opt,name=timestamp_ms,json=timestampMs,proto3" json:"timestamp_ms,omitempty"`
 	Kind        SnapshotKind `protobuf:"varint,7,opt,name=kind,proto3,enum=holdfast.v1.SnapshotKind" json:"kind,omitempty"`
-	// In the order of the job's specification.
+	// The operators' snapshots, in the order of the job's specification.
 	Operators []*OperatorSnapshot `protobuf:"bytes,8,rep,name=operators,proto3" json:"operators,omitempty"`
 	// The EXACTLY_ONCE sinks, each with its output up to this checkpoint that was unpublished when the file was written.
 	Sinks []*SinkSnapshot `protobuf:"bytes,9,rep,name=sinks,proto3" json:"sinks,omitempty"`
 	// The cluster of the job.
 	ClusterId string `protobuf:"bytes,10,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// An InFlight of each subtask that has one, in the order of the operators and of the indexes.
+	// One encoded InFlight for each subtask that has in-flight records, ordered by operator and then by subtask index.
 	InFlight []*Content `protobuf:"bytes,11,rep,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The job's readings up to this checkpoint.
 	Readings      []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
@@ -220,9 +220,9 @@ func (x *CheckpointMetadata) GetReadings() []*Reading {
 type InFlight struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskIndex uint32                 `protobuf:"varint,1,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
-	// How many subtasks there were.
+	// The number of subtasks when the checkpoint was taken.
 	Parallelism uint32 `protobuf:"varint,2,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	// In the order in which they came.
+	// The in-flight records, in order of arrival.
 	Records       []*InFlightRecords `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -349,10 +349,10 @@ func (x *InFlightRecords) GetBatch() *OutputBatch {
 	return nil
 }
 
-// SinkSnapshot is one subtask of a sink.
+// SinkSnapshot describes one subtask of a sink in a snapshot.
 type SinkSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The transactional.id, and the group of the marker.
+	// The sink's id, which is also the transactional.id and the group of the sink's marker.
 	Id           string    `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	OperatorUid  string    `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	SubtaskIndex uint32    `protobuf:"varint,3,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
@@ -485,21 +485,21 @@ type OutputUnit struct {
 	Sha256  []byte   `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	Content *Content `protobuf:"bytes,6,opt,name=content,proto3" json:"content,omitempty"`
 	// The 32-byte hash of the whole sequence up to this unit. It is the SHA-256 of the previous unit's sequence_sha256
-	// (empty for the first unit), checkpoint_id in 8 bytes big endian, and sha256. The marker stores it.
+	// (empty for the first unit), checkpoint_id in 8 bytes big endian, and `sha256`. The marker stores it.
 	SequenceSha256 []byte `protobuf:"bytes,7,opt,name=sequence_sha256,json=sequenceSha256,proto3" json:"sequence_sha256,omitempty"`
 	// The records that the user has discarded, counted from 1. They are not published.
 	Discarded []uint64 `protobuf:"varint,8,rep,packed,name=discarded,proto3" json:"discarded,omitempty"`
-	// In place of content, if several subtasks of a gathered sink had output: their parts, by subtask index. sha256 is then taken
-	// over the parts' hashes. From cluster version 9 on, like the following fields.
+	// Replaces `content` if several subtasks of a gathered sink had output: one part for each, by subtask index. `sha256`
+	// is then the hash of the parts' hashes. From cluster version 9 on, like the following fields.
 	Parts []*Content `protobuf:"bytes,9,rep,name=parts,proto3" json:"parts,omitempty"`
-	// Set if this entry stands for several units. checkpoint_id, sequence_sha256 and watermark_ms are then the last unit's, prev and
-	// completed_ms are the first unit's, and content is the pack's file.
+	// Set if this entry stands for several units. checkpoint_id, sequence_sha256 and watermark_ms are then the last
+	// unit's, `prev` and completed_ms are the first unit's, and `content` is the pack's file.
 	Pack *Pack `protobuf:"bytes,10,opt,name=pack,proto3" json:"pack,omitempty"`
 	// For a gathered sink: the lowest data time that its subtasks had passed at the barrier.
 	WatermarkMs *int64 `protobuf:"zigzag64,11,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
 	// For a gathered sink: when the checkpoint completed.
 	CompletedMs int64 `protobuf:"varint,12,opt,name=completed_ms,json=completedMs,proto3" json:"completed_ms,omitempty"`
-	// For a gathered sink: set if the checkpoint had records in flight. From cluster version 11 on.
+	// For a gathered sink: set if the checkpoint contained in-flight records. From cluster version 11 on.
 	InFlight      bool `protobuf:"varint,20,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -626,13 +626,13 @@ func (x *OutputUnit) GetInFlight() bool {
 	return false
 }
 
-// Pack describes a file that has the contents of consecutive units, followed by a PackIndex.
+// Pack describes a file that holds the contents of consecutive units, followed by a PackIndex.
 type Pack struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Units       uint64                 `protobuf:"varint,1,opt,name=units,proto3" json:"units,omitempty"`
 	IndexSize   uint64                 `protobuf:"varint,2,opt,name=index_size,json=indexSize,proto3" json:"index_size,omitempty"`
 	IndexSha256 []byte                 `protobuf:"bytes,3,opt,name=index_sha256,json=indexSha256,proto3" json:"index_sha256,omitempty"`
-	// The units that have discarded records, by rising ids. Only checkpoint_id and discarded are set.
+	// The units with discarded records, in ascending order of id. Only checkpoint_id and `discarded` are set.
 	Discarded     []*OutputUnit `protobuf:"bytes,4,rep,name=discarded,proto3" json:"discarded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -696,7 +696,8 @@ func (x *Pack) GetDiscarded() []*OutputUnit {
 	return nil
 }
 
-// PackIndex lists the units of a pack. They have no content or parts, and sha256 is the hash of their bytes.
+// PackIndex lists the units of a pack. In these units, `content` and `parts` are unset, and `sha256` is the hash of the
+// unit's bytes.
 type PackIndex struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Units         []*OutputUnit          `protobuf:"bytes,1,rep,name=units,proto3" json:"units,omitempty"`
@@ -741,10 +742,10 @@ func (x *PackIndex) GetUnits() []*OutputUnit {
 	return nil
 }
 
-// OperatorSnapshot is one operator of a checkpoint.
+// OperatorSnapshot holds one operator's part of a checkpoint.
 type OperatorSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in the job's specification at that time; max_parallelism is resolved,
+	// The operator, as the job's specification defined it when the snapshot was taken. max_parallelism is resolved, and
 	// never 0.
 	Operator *Operator `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
 	// For a source: where reading continues.
@@ -758,13 +759,14 @@ type OperatorSnapshot struct {
 	WatermarkMs *int64 `protobuf:"zigzag64,10,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
 	// The data time, or the minimum value for none. If absent, it equals watermark_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,11,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// Of a window, as in ClosedWindows.
+	// For a window operator: the time through which windows are closed, as in ClosedWindows.
 	ClosedThroughMs *int64 `protobuf:"zigzag64,12,opt,name=closed_through_ms,json=closedThroughMs,proto3,oneof" json:"closed_through_ms,omitempty"`
-	// Since the first generation of the job began.
+	// The operator's totals since the first generation of the job began.
 	Totals *OperatorTotals `protobuf:"bytes,13,opt,name=totals,proto3" json:"totals,omitempty"`
-	// Set if timers of an earlier operator of its chain were still due: see ReachedTime.
+	// The event time that the operator had reached. Set only if timers of an upstream operator in the same chain were
+	// still due. See ReachedTime.
 	Reached *ReachedTime `protobuf:"bytes,14,opt,name=reached,proto3" json:"reached,omitempty"`
-	// Of a window, as in ClosedWindows.
+	// For a window operator: the time through which windows are closed, as in ClosedWindows.
 	UnstampedThroughMs *int64 `protobuf:"zigzag64,30,opt,name=unstamped_through_ms,json=unstampedThroughMs,proto3,oneof" json:"unstamped_through_ms,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -963,15 +965,15 @@ func (x *SubtaskSnapshot) GetOperatorState() *Content {
 // StateSnapshot is one snapshot in one format. A restore needs all snapshots of a subtask.
 type StateSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// canonical, or a backend's own, like pebble.
+	// The snapshot's format: "canonical", or a backend's native format such as "pebble".
 	Format string `protobuf:"bytes,1,opt,name=format,proto3" json:"format,omitempty"`
 	// The states that the snapshot contains. Empty means all states of the operator.
 	States []string        `protobuf:"bytes,2,rep,name=states,proto3" json:"states,omitempty"`
 	Files  []*SnapshotFile `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`
-	// The state backend that wrote it and can read it. Empty for canonical.
+	// The state backend that wrote the snapshot and can read it. Empty for the canonical format.
 	Backend string `protobuf:"bytes,4,opt,name=backend,proto3" json:"backend,omitempty"`
-	// The numbers by which a backend's native snapshot identifies the states above, in the same order. Other states in it
-	// belong to other operators of the chain.
+	// The ids under which a backend's native snapshot stores the entries of `states`, in the same order. Any other states
+	// in the snapshot belong to other operators of the chain.
 	StateIds []uint32 `protobuf:"varint,5,rep,packed,name=state_ids,json=stateIds,proto3" json:"state_ids,omitempty"`
 	// The snapshot contains lists or maps that are stored entry by entry, so some of its keys are not the job's keys.
 	Divided       bool `protobuf:"varint,20,opt,name=divided,proto3" json:"divided,omitempty"`
@@ -1101,9 +1103,9 @@ func (x *OperatorStates) GetStates() []*OperatorStateContent {
 type OperatorStateContent struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// As it was when the state was taken.
+	// The state's descriptor when the snapshot was taken.
 	State *OperatorStateDescriptor `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	// A list or, for BROADCAST, a map, encoded as in docs/protocol.md.
+	// The state's content: a list or, for BROADCAST, a map. It is encoded as in docs/protocol.md.
 	Content       []byte `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1163,7 +1165,7 @@ func (x *OperatorStateContent) GetContent() []byte {
 // SnapshotFile is one file of a snapshot.
 type SnapshotFile struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The backend's own name for it, like 000012.sst.
+	// The backend's own name for the file, such as 000012.sst.
 	Name   string   `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Handle *Content `protobuf:"bytes,2,opt,name=handle,proto3" json:"handle,omitempty"`
 	// Other checkpoints of the job may refer to the same file.
@@ -1315,7 +1317,7 @@ func (*Content_Inline) isContent_Handle() {}
 
 func (*Content_File) isContent_Handle() {}
 
-// FileHandle names a file and what must be in it.
+// FileHandle names a file and describes its expected content.
 type FileHandle struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Relative, with slashes.
@@ -1389,7 +1391,7 @@ func (x *FileHandle) GetTail() []byte {
 	return nil
 }
 
-// SnapshotHeader is in each file of the canonical format.
+// SnapshotHeader is the header of each file in the canonical format.
 type SnapshotHeader struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid    string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -1398,7 +1400,7 @@ type SnapshotHeader struct {
 	KeyGroupStart uint32 `protobuf:"varint,3,opt,name=key_group_start,json=keyGroupStart,proto3" json:"key_group_start,omitempty"`
 	// Exclusive.
 	KeyGroupEnd uint32 `protobuf:"varint,4,opt,name=key_group_end,json=keyGroupEnd,proto3" json:"key_group_end,omitempty"`
-	// In the order of the file.
+	// The states in the file, in the order in which they are stored.
 	States        []*SnapshotState `protobuf:"bytes,5,rep,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -29,16 +29,19 @@ const (
 	// Operand: the value.
 	FlushOp_FLUSH_OP_PUT    FlushOp = 1
 	FlushOp_FLUSH_OP_DELETE FlushOp = 2
-	// Operand: int64 or float64 by the state's type; an absent key takes it.
+	// Adds the operand, an int64 or a float64 according to the state's type. If the key is absent, the operand becomes
+	// its value.
 	FlushOp_FLUSH_OP_ADD FlushOp = 3
-	// Operand as for ADD; an absent key takes it.
+	// MIN and MAX keep the smaller or the larger of the value and the operand, which is encoded as for ADD. If the key is
+	// absent, the operand becomes its value.
 	FlushOp_FLUSH_OP_MIN FlushOp = 4
 	FlushOp_FLUSH_OP_MAX FlushOp = 5
-	// Operand: elements of a list, each with its length; an absent key takes them.
+	// Appends to a list. The operand holds the elements, each with its length. If the key is absent, they become its
+	// value.
 	FlushOp_FLUSH_OP_APPEND FlushOp = 6
-	// Operand: entries of a map, each a key and a value with their lengths.
+	// Puts entries into a map. The operand holds each entry's key and value, with their lengths.
 	FlushOp_FLUSH_OP_MAP_PUT FlushOp = 7
-	// Operand: keys of a map, each with its length.
+	// Deletes entries from a map. The operand holds their keys, each with its length.
 	FlushOp_FLUSH_OP_MAP_DELETE FlushOp = 8
 )
 
@@ -99,11 +102,11 @@ type FailureClass int32
 
 const (
 	FailureClass_FAILURE_CLASS_UNSPECIFIED FailureClass = 0
-	// User code: counts against the restart strategy.
+	// User code failed. This counts against the restart strategy.
 	FailureClass_FAILURE_CLASS_USER FailureClass = 1
-	// An external system: counts against the restart strategy.
+	// An external system failed. This counts against the restart strategy.
 	FailureClass_FAILURE_CLASS_EXTERNAL FailureClass = 2
-	// A bug in the client: counts against the restart strategy.
+	// The client has a bug. This counts against the restart strategy.
 	FailureClass_FAILURE_CLASS_INTERNAL FailureClass = 3
 )
 
@@ -150,7 +153,7 @@ func (FailureClass) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{1}
 }
 
-// OperatorMessage goes up: from the operator process to the host.
+// OperatorMessage is sent from the operator process to the host.
 type OperatorMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Message:
@@ -425,7 +428,7 @@ func (*OperatorMessage_SourceTimes) isOperatorMessage_Message() {}
 
 func (*OperatorMessage_WatermarkPassed) isOperatorMessage_Message() {}
 
-// HostMessage goes down: from the host to the operator process.
+// HostMessage is sent from the host to the operator process.
 type HostMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Message:
@@ -812,7 +815,7 @@ func (*HostMessage_Watermark) isHostMessage_Message() {}
 
 func (*HostMessage_Peek) isHostMessage_Message() {}
 
-// Hello is the first message of a stream, and the only one of its kind.
+// Hello is the first message of a stream. It is sent only once.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1.
@@ -825,15 +828,15 @@ type Hello struct {
 	OperatorUids []string `protobuf:"bytes,5,rep,name=operator_uids,json=operatorUids,proto3" json:"operator_uids,omitempty"`
 	// A random id of the slot, 1 to 64 characters long. Every stream that the slot opens has the same id.
 	InstanceId string `protobuf:"bytes,6,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
-	// One for each process; HOLDFAST_PROCESS_ID where a supervisor gave one.
+	// An id that is unique to the process. If a supervisor set HOLDFAST_PROCESS_ID, this is its value.
 	ProcessId string `protobuf:"bytes,7,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
 	// Set to resume an attempt whose stream broke.
 	Resume *ResumeAttempt `protobuf:"bytes,8,opt,name=resume,proto3" json:"resume,omitempty"`
-	// The client knows GoAway.may_stay.
+	// Set if the client supports GoAway.may_stay.
 	AcceptsMoves bool `protobuf:"varint,9,opt,name=accepts_moves,json=acceptsMoves,proto3" json:"accepts_moves,omitempty"`
-	// The client knows section 14 of the protocol: chains that get records from other subtasks, or send them some.
+	// Set if the client supports section 14 of the protocol: chains that exchange records with other subtasks.
 	AcceptsEdges bool `protobuf:"varint,10,opt,name=accepts_edges,json=acceptsEdges,proto3" json:"accepts_edges,omitempty"`
-	// The client knows ValueSection.found 2: lists and maps that are read by entry.
+	// Set if the client supports the value 2 in ValueSection.found, which marks lists and maps that are read by entry.
 	AcceptsDivided bool `protobuf:"varint,20,opt,name=accepts_divided,json=acceptsDivided,proto3" json:"accepts_divided,omitempty"`
 	// The number of slots of the process, each with its own stream. 0 means as many as SubmitResponse.streams says.
 	// Absent if unknown.
@@ -841,9 +844,10 @@ type Hello struct {
 	// For a program that attaches to another program's job: its release, as in SubmitRequest. Subtasks go to the newest
 	// release first.
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
-	// The client knows section 15 of the protocol: watermarks and timers.
+	// Set if the client supports section 15 of the protocol: watermarks and timers.
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
-	// Set by a client that knows section 18 of the protocol. The host fills in the id, and the client if that is empty.
+	// Describes the client's process. Set by clients that support section 18 of the protocol. The host fills in `id`, and
+	// also `client` if that field is empty.
 	Process       *Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1038,15 +1042,16 @@ type Welcome struct {
 	NodeId              string `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	ServerVersion       string `protobuf:"bytes,4,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
 	HeartbeatIntervalMs uint32 `protobuf:"varint,5,opt,name=heartbeat_interval_ms,json=heartbeatIntervalMs,proto3" json:"heartbeat_interval_ms,omitempty"`
-	// Without an echo for this long a client leaves for another node; without a
-	// heartbeat for this long the host ends the stream.
+	// A client that receives no heartbeat echo for this long moves to another node. A host that receives no heartbeat for
+	// this long ends the stream.
 	SessionTimeoutMs uint32  `protobuf:"varint,6,opt,name=session_timeout_ms,json=sessionTimeoutMs,proto3" json:"session_timeout_ms,omitempty"`
 	Limits           *Limits `protobuf:"bytes,7,opt,name=limits,proto3" json:"limits,omitempty"`
 	// The client addresses of all members except agents. Any of them will do; the leader is not marked.
 	Addresses []string `protobuf:"bytes,8,rep,name=addresses,proto3" json:"addresses,omitempty"`
-	// With Hello.accepts_divided: a list or map may exceed limits.value_bytes, which then limits each of its entries.
+	// Set only with Hello.accepts_divided. If set, a list or map may exceed limits.value_bytes, and that limit applies to
+	// each entry instead.
 	Divides bool `protobuf:"varint,20,opt,name=divides,proto3" json:"divides,omitempty"`
-	// The host knows section 18 of the protocol.
+	// Set if the host supports section 18 of the protocol.
 	TakesReports  bool `protobuf:"varint,80,opt,name=takes_reports,json=takesReports,proto3" json:"takes_reports,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1152,7 +1157,7 @@ func (x *Welcome) GetTakesReports() bool {
 	return false
 }
 
-// DiscoverSplits asks for the splits of a source. Answer: SplitsFound.
+// DiscoverSplits asks for the splits of a source. The client answers with SplitsFound.
 type DiscoverSplits struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -1161,9 +1166,10 @@ type DiscoverSplits struct {
 	ResolveOffsets bool `protobuf:"varint,2,opt,name=resolve_offsets,json=resolveOffsets,proto3" json:"resolve_offsets,omitempty"`
 	// Splits whose positions are known: they need no start offset.
 	Known []*Split `protobuf:"bytes,3,rep,name=known,proto3" json:"known,omitempty"`
-	// Comes back in the answer.
+	// An id that the client echoes in SplitsFound.
 	RequestId uint64 `protobuf:"varint,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// A split that is not in known is new, and starts at its first offset regardless of the source's configured start.
+	// If set, a split that is not in `known` is new, and starts at its first offset regardless of the source's configured
+	// start.
 	NewAtFirstOffset bool `protobuf:"varint,5,opt,name=new_at_first_offset,json=newAtFirstOffset,proto3" json:"new_at_first_offset,omitempty"`
 	// Set when the user seeks the source. The start_offset of each split must then be this target's offset, regardless of
 	// known splits and of the configured start. This request may overlap with other requests.
@@ -1258,11 +1264,11 @@ type SplitsFound struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Splits      []*Split               `protobuf:"bytes,2,rep,name=splits,proto3" json:"splits,omitempty"`
-	// Set where the source does not exist; splits is empty then.
+	// Set if the source does not exist. `splits` is then empty.
 	Error *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// DiscoverSplits.request_id.
 	RequestId uint64 `protobuf:"varint,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// The client knows DiscoverSplits.sought, and start_offset is what that asked for.
+	// Set if the client supports DiscoverSplits.sought, and each start_offset is the offset that the seek asked for.
 	Sought bool `protobuf:"varint,5,opt,name=sought,proto3" json:"sought,omitempty"`
 	// The managed topics that the client created while it looked for the splits (docs/protocol.md, 4.12).
 	CreatedTopics []*CreatedTopic `protobuf:"bytes,6,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
@@ -1346,7 +1352,7 @@ func (x *SplitsFound) GetCreatedTopics() []*CreatedTopic {
 type CreatedTopic struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	// The 16 bytes by which Kafka tells this topic from any other one of the same name.
+	// Kafka's 16-byte topic id, which distinguishes this topic from any other of the same name.
 	TopicId       []byte `protobuf:"bytes,2,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1396,12 +1402,12 @@ func (x *CreatedTopic) GetTopicId() []byte {
 	return nil
 }
 
-// Split is one independently readable part of a source, a Kafka partition.
+// Split is one independently readable part of a source, such as a Kafka partition.
 type Split struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Topic     string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	Partition uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
-	// The next offset to read. Absent: resolved by the attempt itself.
+	// The next offset to read. If absent, the attempt resolves the offset itself.
 	StartOffset *int64 `protobuf:"varint,3,opt,name=start_offset,json=startOffset,proto3,oneof" json:"start_offset,omitempty"`
 	// For a bounded source: the offset at which reading stops, exclusive. Discovery fixes it, so that every attempt ends
 	// at the same place.
@@ -1500,7 +1506,7 @@ func (x *Split) GetClusterId() string {
 type AddSplits struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// A split without start_offset, which occurs only without checkpoints, starts at its first offset.
+	// The new splits. A split without start_offset, which occurs only without checkpoints, starts at its first offset.
 	Splits        []*Split `protobuf:"bytes,2,rep,name=splits,proto3" json:"splits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1552,11 +1558,11 @@ func (x *AddSplits) GetSplits() []*Split {
 
 type Heartbeat struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the client; comes back in the echo.
+	// A number that the client chooses and the host returns in its echo.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// Absent while the slot has no attempt.
+	// The attempt's progress. Absent while the slot has no attempt.
 	Source *SourceProgress `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
-	// With Assign.report_records: the record that the attempt takes once this heartbeat is echoed.
+	// If Assign.report_records is set: the record that the attempt will process once this heartbeat is echoed.
 	InHand *RecordPlace `protobuf:"bytes,3,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
 	// The samples that no earlier heartbeat has carried (docs/protocol.md, section 18).
 	Samples       []*RecordSample `protobuf:"bytes,80,rep,name=samples,proto3" json:"samples,omitempty"`
@@ -1630,12 +1636,12 @@ func (x *Heartbeat) GetLogLines() []*LogLine {
 	return nil
 }
 
-// Peek asks for samples of the next records that an operator emits. They come in heartbeats.
+// Peek asks for samples of the next records that an operator emits. The samples arrive in heartbeats.
 type Peek struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in RecordSample.
 	Operator string `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
-	// Sampling ends after this many records, or after this time.
+	// Sampling ends after `limit` records, or after wait_ms.
 	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	WaitMs        uint32 `protobuf:"varint,3,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1763,27 +1769,28 @@ func (x *RecordPlace) GetOperatorUid() string {
 	return ""
 }
 
-// SourceProgress is how far an attempt has read its source. For metrics.
+// SourceProgress reports how far an attempt has read its source. It is used for metrics.
 type SourceProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Assign.attempt.
 	Attempt uint64 `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// Records that it has processed since it began.
+	// The number of records that the attempt has processed since it began.
 	Records uint64 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
-	// Records between its positions and the ends of its splits. Absent where the source does not know them.
+	// The number of records between the attempt's positions and the ends of its splits. Absent if the source does not
+	// know the ends.
 	Lag *uint64 `protobuf:"varint,3,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
-	// Records that failed since the attempt began and that it skipped, or sent to its dead-letter topic.
+	// The number of failed records that the attempt has skipped or sent to its dead-letter topic since it began.
 	FailedRecords uint64 `protobuf:"varint,4,opt,name=failed_records,json=failedRecords,proto3" json:"failed_records,omitempty"`
-	// Absent where the client does not measure it.
+	// How the attempt has spent its time. Absent if the client does not measure this.
 	Times *TaskTimes `protobuf:"bytes,5,opt,name=times,proto3" json:"times,omitempty"`
 	// Records that came too late for their windows and joins since the attempt began.
 	LateRecords uint64 `protobuf:"varint,30,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
 	// The totals of the chain's operators since the attempt began (docs/protocol.md, section 17).
 	Totals []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
-	// See docs/protocol.md, section 18.
+	// The time spent in each function of the chain (docs/protocol.md, section 18).
 	Functions []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
 	Metrics   []*Metric       `protobuf:"bytes,81,rep,name=metrics,proto3" json:"metrics,omitempty"`
-	// User code has metrics beyond the limits, which are left out.
+	// Set if some user metrics were omitted because they exceed the limits.
 	MetricsTruncated bool `protobuf:"varint,82,opt,name=metrics_truncated,json=metricsTruncated,proto3" json:"metrics_truncated,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1894,7 +1901,7 @@ type TaskTimes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Time spent processing records and waiting for state.
 	BusyMs uint64 `protobuf:"varint,1,opt,name=busy_ms,json=busyMs,proto3" json:"busy_ms,omitempty"`
-	// There was nothing to process.
+	// Time in which there was nothing to process.
 	IdleMs uint64 `protobuf:"varint,2,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`
 	// Time in which no record could be processed, because other subtasks or a sink did not accept the output.
 	BackpressuredMs uint64 `protobuf:"varint,3,opt,name=backpressured_ms,json=backpressuredMs,proto3" json:"backpressured_ms,omitempty"`
@@ -1997,11 +2004,11 @@ func (x *HeartbeatEcho) GetSequence() uint64 {
 	return 0
 }
 
-// Assign gives a subtask to the stream, from its restore point.
+// Assign tells the stream to run a subtask, starting from the subtask's restore point.
 type Assign struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Index of the Assign in the log. Resumes change the token, never this.
+	// The log index of the Assign. Resuming changes the fencing token, but never this number.
 	Attempt uint64 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// Uid of the first operator of the chain.
 	OperatorUid  string `protobuf:"bytes,3,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -2014,12 +2021,13 @@ type Assign struct {
 	KeyGroupEnd uint32     `protobuf:"varint,8,opt,name=key_group_end,json=keyGroupEnd,proto3" json:"key_group_end,omitempty"`
 	Splits      []*Split   `protobuf:"bytes,9,rep,name=splits,proto3" json:"splits,omitempty"`
 	StateIds    []*StateId `protobuf:"bytes,10,rep,name=state_ids,json=stateIds,proto3" json:"state_ids,omitempty"`
-	// 0 if the attempt starts with empty state or, in a job without checkpoints, with the current state.
+	// The checkpoint that the attempt is restored from. 0 if the attempt starts with empty state or, in a job without
+	// checkpoints, with the current state.
 	RestoredCheckpointId uint64 `protobuf:"varint,11,opt,name=restored_checkpoint_id,json=restoredCheckpointId,proto3" json:"restored_checkpoint_id,omitempty"`
 	// The newest completed checkpoint: it and all older ones are decided.
 	LatestCompletedId  uint64 `protobuf:"varint,12,opt,name=latest_completed_id,json=latestCompletedId,proto3" json:"latest_completed_id,omitempty"`
 	CheckpointsEnabled bool   `protobuf:"varint,13,opt,name=checkpoints_enabled,json=checkpointsEnabled,proto3" json:"checkpoints_enabled,omitempty"`
-	// Keys carry their key group (= source partition) in every section.
+	// If set, every section names the key group of its keys, which is their source partition.
 	CoPartitioned bool `protobuf:"varint,14,opt,name=co_partitioned,json=coPartitioned,proto3" json:"co_partitioned,omitempty"`
 	// The number of RestoredOperatorState messages that follow. The attempt starts after the last one.
 	OperatorStateMessages uint32 `protobuf:"varint,15,opt,name=operator_state_messages,json=operatorStateMessages,proto3" json:"operator_state_messages,omitempty"`
@@ -2034,10 +2042,10 @@ type Assign struct {
 	// Attempts have ended repeatedly without a new checkpoint, perhaps because one record kills their process. The client
 	// must report each record in Heartbeat.in_hand before processing it.
 	ReportRecords bool `protobuf:"varint,19,opt,name=report_records,json=reportRecords,proto3" json:"report_records,omitempty"`
-	// Records that ended attempts: they are treated as failed, without a call of user code.
+	// Records that caused earlier attempts to end. The client treats them as failed without calling user code.
 	FailedRecords []*RecordPlace `protobuf:"bytes,20,rep,name=failed_records,json=failedRecords,proto3" json:"failed_records,omitempty"`
-	// Edges on which records come from other subtasks. A chain that has any has no source, and operator_uid is the operator
-	// into which they lead.
+	// The edges on which records arrive from other subtasks. A chain with such edges has no source, and operator_uid
+	// names the operator that the edges lead into.
 	Inputs []*EdgeId `protobuf:"bytes,21,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	// Edges on which output of the chain goes to other subtasks.
 	Outputs []*EdgeId `protobuf:"bytes,22,rep,name=outputs,proto3" json:"outputs,omitempty"`
@@ -2052,20 +2060,22 @@ type Assign struct {
 	DataTime bool `protobuf:"varint,70,opt,name=data_time,json=dataTime,proto3" json:"data_time,omitempty"`
 	// JobSpec.strict_time.
 	StrictTime bool `protobuf:"varint,71,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
-	// The source feeds the table of a join: it sends no SourceTimes until it has read the table.
+	// Set if the source feeds the table side of a join. The source then sends no SourceTimes until it has read the table.
 	LoadsTable bool `protobuf:"varint,72,opt,name=loads_table,json=loadsTable,proto3" json:"loads_table,omitempty"`
-	// For a source in a job with event-time windows or joins: how much older than an earlier record a record may be.
+	// For a source in a job with event-time windows or joins: how far a record's timestamp may lag behind that of an
+	// earlier record.
 	MaxOutOfOrdernessMs *uint64 `protobuf:"varint,73,opt,name=max_out_of_orderness_ms,json=maxOutOfOrdernessMs,proto3,oneof" json:"max_out_of_orderness_ms,omitempty"`
 	// The discarded windows of operators whose allowed lateness may have been different in an earlier version of the
 	// program.
 	ClosedWindows []*ClosedWindows `protobuf:"bytes,74,rep,name=closed_windows,json=closedWindows,proto3" json:"closed_windows,omitempty"`
-	// The records of the source are the rows of a table, of which the last one counts. A source of files reads all of them in one subtask.
+	// Set if the source's records are the rows of a table, in which later rows replace earlier ones. A file source then
+	// reads all its files in one subtask.
 	ReadsInOrder bool `protobuf:"varint,75,opt,name=reads_in_order,json=readsInOrder,proto3" json:"reads_in_order,omitempty"`
-	// As in JobDescription (docs/protocol.md, 8.8).
+	// The job's passes over its Kafka topics, as in JobDescription (docs/protocol.md, 8.8).
 	Readings []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
-	// The job's windows and joins have OperatorDefinition.withdraws.
+	// Set if OperatorDefinition.withdraws is set for the job's windows and joins.
 	Withdrawals bool `protobuf:"varint,80,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
-	// With withdrawals, the maximum size in bytes of one state of the subtask. 0 means no limit.
+	// If `withdrawals` is set: the maximum size in bytes of one state of the subtask. 0 means no limit.
 	MaxStateBytes uint64 `protobuf:"varint,81,opt,name=max_state_bytes,json=maxStateBytes,proto3" json:"max_state_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2412,7 +2422,7 @@ func (x *ClosedWindows) GetUnstampedThroughMs() int64 {
 	return 0
 }
 
-// EdgeId is the number that stands in frames for an edge of the job graph on which records move between subtasks.
+// EdgeId assigns a number to an edge on which records move between subtasks. Frames refer to the edge by that number.
 type EdgeId struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2504,7 +2514,8 @@ func (x *EdgeId) GetParallelism() uint32 {
 type RestoredOperatorState struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// A content may be split at any byte. It continues in the first state of the next message, under the same names.
+	// The restored states. A state's content may be split at any byte. It then continues in the first state of the next
+	// message, under the same names.
 	States        []*OperatorState `protobuf:"bytes,2,rep,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2559,7 +2570,7 @@ type OperatorState struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	StateName   string                 `protobuf:"bytes,2,opt,name=state_name,json=stateName,proto3" json:"state_name,omitempty"`
-	// A list or, for BROADCAST, a map. Empty if it has no elements.
+	// The state's content: a list or, for BROADCAST, a map. Empty if the state has no elements.
 	Content       []byte `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2616,7 +2627,7 @@ func (x *OperatorState) GetContent() []byte {
 	return nil
 }
 
-// SinkId is the number that stands for a sink in frames.
+// SinkId assigns a number to a sink. Frames refer to the sink by that number.
 type SinkId struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid   string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -2669,7 +2680,7 @@ func (x *SinkId) GetId() uint32 {
 	return 0
 }
 
-// StateId is the number that stands for a named state in frames.
+// StateId assigns a number to a named state. Frames refer to the state by that number.
 type StateId struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid   string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -2735,7 +2746,7 @@ type Resume struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Attempt      uint64                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// Frames up to this seq are applied. The client sends later ones again, with the same seq.
+	// The host has applied all frames up to this seq. The client sends later ones again, with the same seq.
 	LastSeq           uint64 `protobuf:"varint,3,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	LatestCompletedId uint64 `protobuf:"varint,4,opt,name=latest_completed_id,json=latestCompletedId,proto3" json:"latest_completed_id,omitempty"`
 	unknownFields     protoimpl.UnknownFields
@@ -2865,7 +2876,7 @@ func (x *Get) GetSections() []*KeySection {
 type KeySection struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	StateId uint32                 `protobuf:"varint,1,opt,name=state_id,json=stateId,proto3" json:"state_id,omitempty"`
-	// Set if and only if the subtask is co-partitioned.
+	// The key group of the keys. Set if and only if the subtask is co-partitioned.
 	KeyGroup *uint32 `protobuf:"varint,2,opt,name=key_group,json=keyGroup,proto3,oneof" json:"key_group,omitempty"`
 	// The length of each key in bytes, in order.
 	KeyLengths []uint32 `protobuf:"varint,3,rep,packed,name=key_lengths,json=keyLengths,proto3" json:"key_lengths,omitempty"`
@@ -2873,10 +2884,11 @@ type KeySection struct {
 	Keys []byte `protobuf:"bytes,4,opt,name=keys,proto3" json:"keys,omitempty"`
 	// If present, the length in bytes of one part for each key. The request then reads only that part of the key's value.
 	PartLengths []uint32 `protobuf:"varint,5,rep,packed,name=part_lengths,json=partLengths,proto3" json:"part_lengths,omitempty"`
-	// The keys of map entries. When reading pages, the place where the previous page ended, or empty for the first page.
+	// The parts to read, concatenated. Each is the key of a map entry or, when reading pages, the position where the
+	// previous page ended (empty for the first page).
 	Parts []byte `protobuf:"bytes,6,opt,name=parts,proto3" json:"parts,omitempty"`
 	Pages bool   `protobuf:"varint,7,opt,name=pages,proto3" json:"pages,omitempty"`
-	// An alternative to keys, for a state of the kind TIMERS: read the timers that are due.
+	// An alternative to `keys`, for a state of the kind TIMERS: read the timers that are due.
 	Due           *DueTimers `protobuf:"bytes,8,opt,name=due,proto3" json:"due,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3032,8 +3044,8 @@ func (x *DueTimers) GetLimit() uint32 {
 	return 0
 }
 
-// Values answers a Get in the order of its keys. One Get may be answered by
-// several Values; the last one says so.
+// Values answers a Get in the order of its keys. One Get may be answered by several Values messages, of which the last
+// is marked.
 type Values struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -3116,14 +3128,15 @@ func (x *Values) GetTimeMs() int64 {
 type ValueSection struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	StateId uint32                 `protobuf:"varint,1,opt,name=state_id,json=stateId,proto3" json:"state_id,omitempty"`
-	// One byte a key: 1 found, 0 absent, 2 a list or map that is read by entry (docs/protocol.md, 5.13).
+	// One byte for each key: 1 if found, 0 if absent, and 2 for a list or map that is read by entry (docs/protocol.md,
+	// 5.13).
 	Found []byte `protobuf:"bytes,2,opt,name=found,proto3" json:"found,omitempty"`
-	// Bytes of each value, in order; 0 where absent.
+	// The length of each value in bytes, in order. 0 for an absent value.
 	ValueLengths []uint32 `protobuf:"varint,3,rep,packed,name=value_lengths,json=valueLengths,proto3" json:"value_lengths,omitempty"`
 	Values       []byte   `protobuf:"bytes,4,opt,name=values,proto3" json:"values,omitempty"`
 	// Index in Get.sections.
 	Section uint32 `protobuf:"varint,5,opt,name=section,proto3" json:"section,omitempty"`
-	// In answer to KeySection.due.
+	// The due timers, in answer to KeySection.due.
 	Timers        *Timers `protobuf:"bytes,6,opt,name=timers,proto3" json:"timers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3201,10 +3214,10 @@ func (x *ValueSection) GetTimers() *Timers {
 	return nil
 }
 
-// Timers are timers in the order of their times, as columns.
+// Timers holds timers in columns, ordered by time.
 type Timers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Bytes of each timer, in order (docs/protocol.md, 15.6).
+	// The length of each timer in bytes, in order (docs/protocol.md, 15.6).
 	Lengths []uint32 `protobuf:"varint,1,rep,packed,name=lengths,proto3" json:"lengths,omitempty"`
 	Timers  []byte   `protobuf:"bytes,2,opt,name=timers,proto3" json:"timers,omitempty"`
 	// For a co-partitioned subtask, the key group of each timer.
@@ -3273,11 +3286,11 @@ func (x *Timers) GetNextMs() int64 {
 	return 0
 }
 
-// Flush is a batch of changes, atomic over its sections.
+// Flush is a batch of changes. All of its sections are applied atomically.
 type Flush struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Numbered from 1 in each attempt, in one sequence with CheckpointReady and Finished.
+	// The flush's sequence number, from 1 in each attempt. CheckpointReady and Finished use the same sequence.
 	Seq           uint64          `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Sections      []*FlushSection `protobuf:"bytes,3,rep,name=sections,proto3" json:"sections,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3339,14 +3352,14 @@ func (x *Flush) GetSections() []*FlushSection {
 type FlushSection struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	StateId uint32                 `protobuf:"varint,1,opt,name=state_id,json=stateId,proto3" json:"state_id,omitempty"`
-	// Set if and only if the subtask is co-partitioned.
+	// The key group of the keys. Set if and only if the subtask is co-partitioned.
 	KeyGroup *uint32 `protobuf:"varint,2,opt,name=key_group,json=keyGroup,proto3,oneof" json:"key_group,omitempty"`
-	// One byte an operation: a value of FlushOp.
+	// One byte for each operation, holding a FlushOp value.
 	Ops []byte `protobuf:"bytes,3,opt,name=ops,proto3" json:"ops,omitempty"`
-	// Bytes of each key, one for each operation.
+	// The length of each operation's key, in bytes.
 	KeyLengths []uint32 `protobuf:"varint,4,rep,packed,name=key_lengths,json=keyLengths,proto3" json:"key_lengths,omitempty"`
 	Keys       []byte   `protobuf:"bytes,5,opt,name=keys,proto3" json:"keys,omitempty"`
-	// Bytes of each operand, one for each operation; 0 for DELETE.
+	// The length of each operation's operand, in bytes. 0 for DELETE.
 	ValueLengths  []uint32 `protobuf:"varint,6,rep,packed,name=value_lengths,json=valueLengths,proto3" json:"value_lengths,omitempty"`
 	Values        []byte   `protobuf:"bytes,7,opt,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3432,17 +3445,18 @@ func (x *FlushSection) GetValues() []byte {
 	return nil
 }
 
-// SinkOutput is a batch of output for a sink of the guarantee EXACTLY_ONCE. It belongs
-// to the checkpoint whose BarrierPassed comes next.
+// SinkOutput is a batch of output for an EXACTLY_ONCE sink. It belongs to the checkpoint whose BarrierPassed comes
+// next.
 type SinkOutput struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Numbered from 1 in each attempt, in one sequence for all sinks. It is separate from the seq of flushes.
+	// The batch's sequence number, from 1 in each attempt. All sinks share one sequence, which is separate from the seq
+	// of flushes.
 	OutputSeq uint64 `protobuf:"varint,2,opt,name=output_seq,json=outputSeq,proto3" json:"output_seq,omitempty"`
 	// SinkId.id.
 	SinkId uint32       `protobuf:"varint,3,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
 	Batch  *OutputBatch `protobuf:"bytes,4,opt,name=batch,proto3" json:"batch,omitempty"`
-	// In place of sink_id: EdgeId.id. The batch goes to other subtasks.
+	// Set instead of sink_id if the batch goes to other subtasks. It is the EdgeId.id of the edge to them.
 	EdgeId        uint32 `protobuf:"varint,5,opt,name=edge_id,json=edgeId,proto3" json:"edge_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3517,12 +3531,12 @@ func (x *SinkOutput) GetEdgeId() uint32 {
 type Input struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// From 1 in each attempt.
+	// The sequence number of this Input, from 1 in each attempt.
 	InputSeq uint64 `protobuf:"varint,2,opt,name=input_seq,json=inputSeq,proto3" json:"input_seq,omitempty"`
-	// EdgeId.id; 0 where there are no records.
+	// The EdgeId.id of the edge on which the records arrived, or 0 if there are no records.
 	EdgeId uint32       `protobuf:"varint,3,opt,name=edge_id,json=edgeId,proto3" json:"edge_id,omitempty"`
 	Batch  *OutputBatch `protobuf:"bytes,4,opt,name=batch,proto3" json:"batch,omitempty"`
-	// No more records come.
+	// Set if no more records will follow.
 	Last          bool `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3657,7 +3671,7 @@ type OutputBatch struct {
 	Values       []byte   `protobuf:"bytes,4,opt,name=values,proto3" json:"values,omitempty"`
 	// Ms since 1970.
 	TimestampsMs []int64 `protobuf:"zigzag64,5,rep,packed,name=timestamps_ms,json=timestampsMs,proto3" json:"timestamps_ms,omitempty"`
-	// The topic of each record, an index into SinkSpec.topics. Empty: all go to the first.
+	// The topic of each record, as an index into SinkSpec.topics. If empty, all records go to the first topic.
 	Topics []uint32 `protobuf:"varint,6,rep,packed,name=topics,proto3" json:"topics,omitempty"`
 	// The partition of each record. -1 chooses it by the key, as Kafka's own partitioner does. If empty, all records are
 	// partitioned by key.
@@ -3667,7 +3681,7 @@ type OutputBatch struct {
 	// For records sent to other subtasks: the splits that they derive from. An origin without a topic stands for records
 	// that derive from no single split.
 	Origins []*Origin `protobuf:"bytes,12,rep,name=origins,proto3" json:"origins,omitempty"`
-	// The origin of each record, as an index into origins. If empty, all records have the first origin.
+	// The origin of each record, as an index into `origins`. If empty, all records have the first origin.
 	RecordOrigins []uint32 `protobuf:"varint,13,rep,packed,name=record_origins,json=recordOrigins,proto3" json:"record_origins,omitempty"`
 	// The offset of each record relative to its origin's offset. Empty if the offsets are unknown.
 	RecordOffsets []int64 `protobuf:"zigzag64,14,rep,packed,name=record_offsets,json=recordOffsets,proto3" json:"record_offsets,omitempty"`
@@ -3794,7 +3808,8 @@ type Origin struct {
 	Revision bool `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Marks a provisional result, or its withdrawal (docs/protocol.md, 16.6). Nodes pass it on unchanged.
 	Stamp []byte `protobuf:"bytes,6,opt,name=stamp,proto3" json:"stamp,omitempty"`
-	// The records are withdrawals, and have no value. Unless the edge is FORWARD, one without a key goes to every subtask.
+	// The records are withdrawals, and have no value. Unless the edge is FORWARD, a withdrawal without a key goes to
+	// every subtask.
 	Withdrawal    bool `protobuf:"varint,7,opt,name=withdrawal,proto3" json:"withdrawal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3985,7 +4000,7 @@ func (x *OutputHeader) GetValue() []byte {
 	return nil
 }
 
-// SinkAck confirms that the host holds every output up to this one for the next checkpoint.
+// SinkAck confirms that the host has stored all output up to the given batch for the next checkpoint.
 type SinkAck struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken     uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4100,7 +4115,7 @@ func (x *FlushAck) GetNotice() string {
 	return ""
 }
 
-// Barrier begins checkpoint n in this stream.
+// Barrier begins a checkpoint in this stream.
 type Barrier struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4192,10 +4207,11 @@ type BarrierPassed struct {
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	// For a chain with inputs, the first record after the barrier: its Input, and its index in the batch. If that Input
-	// has not arrived yet, this is the number after the newest one.
+	// has not arrived yet, input_seq is one more than that of the newest Input.
 	InputSeq    uint64 `protobuf:"varint,3,opt,name=input_seq,json=inputSeq,proto3" json:"input_seq,omitempty"`
 	InputRecord uint32 `protobuf:"varint,4,opt,name=input_record,json=inputRecord,proto3" json:"input_record,omitempty"`
-	// The latest event timer of a window or a join that the end of time has fired (docs/protocol.md, 15.11).
+	// The time of the latest window or join timer that fired because the watermark reached the end of time
+	// (docs/protocol.md, 15.11).
 	EndedThroughMs *int64 `protobuf:"zigzag64,10,opt,name=ended_through_ms,json=endedThroughMs,proto3,oneof" json:"ended_through_ms,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -4266,21 +4282,22 @@ func (x *BarrierPassed) GetEndedThroughMs() int64 {
 	return 0
 }
 
-// CheckpointReady follows the last flush of the sealed generation.
+// CheckpointReady follows the last flush of the state that the client sealed at the barrier.
 type CheckpointReady struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Seq          uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// The positions at the seal, one for each split of the subtask.
+	// The source positions when the state was sealed, one for each split of the subtask.
 	Positions []*Position `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
-	// The contents at the seal, one for each operator state of the chain.
+	// The content of each operator state of the chain when the state was sealed.
 	OperatorStates []*OperatorState `protobuf:"bytes,5,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	// The subtask cannot take part: the checkpoint is aborted with this reason.
+	// Set if the subtask cannot take part in the checkpoint, which is then aborted with this reason.
 	Declined *Error `protobuf:"bytes,6,opt,name=declined,proto3" json:"declined,omitempty"`
-	// For operators with keyed state: the type that the keys had up to the seal (docs/protocol.md, 6.12).
+	// For operators with keyed state: the type that the keys had until the state was sealed (docs/protocol.md, 6.12).
 	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// The totals of the chain's operators, from the start of the attempt to the seal (docs/protocol.md, section 17).
+	// The totals of the chain's operators, from the start of the attempt until the state was sealed (docs/protocol.md,
+	// section 17).
 	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4372,12 +4389,13 @@ func (x *CheckpointReady) GetTotals() []*OperatorTotals {
 	return nil
 }
 
-// CheckpointComplete: checkpoint n and all older ones are decided.
+// CheckpointComplete reports that a checkpoint has completed, so no older checkpoint is pending either.
 type CheckpointComplete struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// The ids of the topics that the job created. A client deletes records of no other topic (docs/protocol.md, 4.12).
+	// The ids of the topics that the job created. A client deletes records only from these topics (docs/protocol.md,
+	// 4.12).
 	CreatedTopicIds [][]byte `protobuf:"bytes,3,rep,name=created_topic_ids,json=createdTopicIds,proto3" json:"created_topic_ids,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -4494,8 +4512,8 @@ func (x *CheckpointAborted) GetReason() *Error {
 	return nil
 }
 
-// Revoke takes the attempt away. The client stops it, drops its copies, and
-// waits on the same stream for the next Assign.
+// Revoke takes the attempt away from the client. The client stops the attempt, drops its copies of the state, and waits
+// on the same stream for the next Assign.
 type Revoke struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken  uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4551,7 +4569,7 @@ func (x *Revoke) GetReason() *Error {
 // Fenced answers a frame or a resume whose token is not current.
 type Fenced struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Current token and attempt of the subtask, 0 if the slot has none.
+	// The subtask's current fencing token and attempt, or 0 if the slot has no subtask.
 	FencingToken  uint64 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Attempt       uint64 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4722,7 +4740,7 @@ func (x *JobEnded) GetReason() *Error {
 type GoAway struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Reason *Error                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The node to connect to, if only that node will do because it has the subtask's state.
+	// The node to connect to. Set only if the client must use that node, because it holds the subtask's state.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// The move only serves to balance streams among nodes, so a client that cannot connect to the address stays. Sent
 	// only if Hello.accepts_moves is set.
@@ -4849,7 +4867,7 @@ func (x *Failed) GetError() *Error {
 type EndOfInput struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// The newest checkpoint whose barrier came before the end, 0 if none did.
+	// The newest checkpoint whose barrier came before the end of the input, or 0 if none did.
 	AfterCheckpointId uint64 `protobuf:"varint,2,opt,name=after_checkpoint_id,json=afterCheckpointId,proto3" json:"after_checkpoint_id,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -4899,15 +4917,15 @@ func (x *EndOfInput) GetAfterCheckpointId() uint64 {
 	return 0
 }
 
-// Finished follows the last flush of a subtask whose bounded source has reached its end. With checkpoints, it also
-// waits for the completion of a checkpoint whose barrier came after that end.
+// Finished follows the last flush of a subtask whose bounded source has reached its end. With checkpoints, it is sent
+// only once a checkpoint whose barrier came after that end has completed.
 type Finished struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Seq          uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	// One for each split of the subtask.
+	// The final source positions, one for each split of the subtask.
 	Positions []*Position `protobuf:"bytes,3,rep,name=positions,proto3" json:"positions,omitempty"`
-	// One for each operator state of the chain.
+	// The final content of each operator state of the chain.
 	OperatorStates []*OperatorState `protobuf:"bytes,4,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
 	// The totals of the chain's operators since the attempt began (docs/protocol.md, section 17).
 	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
@@ -5063,16 +5081,16 @@ func (x *SourceTimes) GetSplitsAdded() bool {
 
 type SplitTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Index of the split: those of Assign come first, then those of AddSplits.
+	// The index of the split. The splits from Assign are numbered first, followed by those from AddSplits.
 	Split uint32 `protobuf:"varint,1,opt,name=split,proto3" json:"split,omitempty"`
 	// The highest timestamp of the processed records. Absent if no record was processed.
 	MaxTimestampMs *int64 `protobuf:"zigzag64,2,opt,name=max_timestamp_ms,json=maxTimestampMs,proto3,oneof" json:"max_timestamp_ms,omitempty"`
-	// All records that the split currently has are read.
+	// Set if all records that are currently in the split have been read.
 	AtEnd bool `protobuf:"varint,3,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
 	// Like max_timestamp_ms, except that a timestamp ahead of the clock counts as the time when it was read. If absent,
 	// it equals max_timestamp_ms.
 	DataTimestampMs *int64 `protobuf:"zigzag64,4,opt,name=data_timestamp_ms,json=dataTimestampMs,proto3,oneof" json:"data_timestamp_ms,omitempty"`
-	// Older records are still to come, so the timestamps go into checkpoints, but do not move time yet.
+	// Set if older records are still to come. The timestamps are then stored in checkpoints, but do not advance time yet.
 	Unordered bool `protobuf:"varint,5,opt,name=unordered,proto3" json:"unordered,omitempty"`
 	// The source has input, but none of it has belonged to this split so far.
 	Vacant        bool `protobuf:"varint,6,opt,name=vacant,proto3" json:"vacant,omitempty"`
@@ -5160,7 +5178,8 @@ type Watermark struct {
 	TimeMs int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// There is nothing to read, and the watermark is not advancing.
 	Idle bool `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
-	// The source is too far ahead of its alignment group: it should take no more records until a Watermark comes without this.
+	// The source is too far ahead of its alignment group: it should read no more records until a Watermark arrives
+	// without this flag.
 	Pause bool `protobuf:"varint,4,opt,name=pause,proto3" json:"pause,omitempty"`
 	// For a source that follows a sink: the time that is reached once all records currently in its splits are processed.
 	TimeAtEndMs *int64 `protobuf:"zigzag64,5,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
@@ -5168,7 +5187,8 @@ type Watermark struct {
 	DataTimeMs *int64 `protobuf:"zigzag64,6,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// A table upstream of this subtask has not been read yet in this attempt.
 	TablesLoading bool `protobuf:"varint,7,opt,name=tables_loading,json=tablesLoading,proto3" json:"tables_loading,omitempty"`
-	// The state of the subtask is near its limit, so it should keep no further provisional inputs apart (docs/protocol.md, 16.8).
+	// Set if the subtask's state is near its size limit, so the client should stop storing further provisional inputs
+	// separately (docs/protocol.md, 16.8).
 	StateNearLimit bool `protobuf:"varint,20,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -5267,9 +5287,10 @@ type WatermarkPassed struct {
 	// Those of Watermark.
 	TimeMs int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Idle   bool  `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
-	// The data time of the Watermark. The host needs it only after Resume.
+	// The data time of the Watermark that this message answers. The host needs it only after Resume.
 	DataTimeMs *int64 `protobuf:"zigzag64,4,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// State that is kept only for revisions is near a limit: the host moves data time up to the watermark.
+	// Set if the state that is kept only for revisions is near a size limit. The host then advances data time to the
+	// watermark.
 	StateNearLimit bool `protobuf:"varint,5,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

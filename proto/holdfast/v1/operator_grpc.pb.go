@@ -29,7 +29,7 @@ const (
 // OperatorService is what an operator process talks to. docs/protocol.md is
 // its specification; this file is its syntax.
 type OperatorServiceClient interface {
-	// Run is one slot: one stream that runs at most one subtask at a time.
+	// Run opens the stream of one slot. The stream runs at most one subtask at a time.
 	Run(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OperatorMessage, HostMessage], error)
 }
 
@@ -61,7 +61,7 @@ type OperatorService_RunClient = grpc.BidiStreamingClient[OperatorMessage, HostM
 // OperatorService is what an operator process talks to. docs/protocol.md is
 // its specification; this file is its syntax.
 type OperatorServiceServer interface {
-	// Run is one slot: one stream that runs at most one subtask at a time.
+	// Run opens the stream of one slot. The stream runs at most one subtask at a time.
 	Run(grpc.BidiStreamingServer[OperatorMessage, HostMessage]) error
 	mustEmbedUnimplementedOperatorServiceServer()
 }

@@ -31,7 +31,7 @@ const (
 	// Bytes of the files of retained checkpoints and of unpublished output in checkpoint storage.
 	Resource_RESOURCE_STORAGE_BYTES Resource = 2
 	Resource_RESOURCE_SUBTASKS      Resource = 3
-	// Bytes of the memory budget of a node. It has no quota.
+	// Bytes of a node's memory budget. This resource has no quota.
 	Resource_RESOURCE_NODE_MEMORY Resource = 4
 )
 
@@ -83,7 +83,8 @@ func (Resource) EnumDescriptor() ([]byte, []int) {
 // Quota limits what a job, the jobs of a user or all jobs may use.
 type Quota struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "job:NAME", "user:NAME" or "cluster". The name "*" sets the default for each job, or for each user.
+	// What the quota applies to: "job:NAME", "user:NAME" or "cluster". The name "*" sets the default for
+	// each job, or for each user.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	// An absent limit falls back to the default. 0 means no limit.
 	LogBytes      *uint64 `protobuf:"varint,2,opt,name=log_bytes,json=logBytes,proto3,oneof" json:"log_bytes,omitempty"`
@@ -151,14 +152,14 @@ func (x *Quota) GetSubtasks() uint64 {
 	return 0
 }
 
-// Usage is how much of a resource is used, and how much may be.
+// Usage reports how much of a resource is in use, and the limit on it.
 type Usage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in Quota, or "node:NAME".
+	// Whose usage this is: a subject as in Quota, or "node:NAME".
 	Subject  string   `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	Resource Resource `protobuf:"varint,2,opt,name=resource,proto3,enum=holdfast.v1.Resource" json:"resource,omitempty"`
 	Used     uint64   `protobuf:"varint,3,opt,name=used,proto3" json:"used,omitempty"`
-	// 0: there is no limit.
+	// The limit on the resource, or 0 if there is none.
 	Limit         uint64 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -29,7 +29,7 @@ const (
 	SnapshotFault_SNAPSHOT_FAULT_MISSING     SnapshotFault = 1
 	SnapshotFault_SNAPSHOT_FAULT_TRUNCATED   SnapshotFault = 2
 	SnapshotFault_SNAPSHOT_FAULT_TOO_LONG    SnapshotFault = 3
-	// The right size, and other bytes.
+	// The file has the right size, but its content differs.
 	SnapshotFault_SNAPSHOT_FAULT_FLIPPED SnapshotFault = 4
 	// The file exists, but _metadata does not name it. The snapshot can still be restored.
 	SnapshotFault_SNAPSHOT_FAULT_FOREIGN SnapshotFault = 5
@@ -89,7 +89,7 @@ type StateSelector struct {
 	Job         string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	StateName   string `protobuf:"bytes,3,opt,name=state_name,json=stateName,proto3" json:"state_name,omitempty"`
-	// 0: the live state as far as it is flushed.
+	// The checkpoint to read. 0 reads the live state, as far as it has been flushed.
 	CheckpointId  uint64 `protobuf:"varint,4,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -207,9 +207,9 @@ func (x *GetRequest) GetKeys() [][]byte {
 
 type GetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each key, in order.
+	// One entry for each requested key, in order.
 	Entries []*StateEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// As declared by the state's descriptor.
+	// The value type, as the state's descriptor declares it.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// How to decode the values. With a TTL, each value includes its timestamp.
 	StateDescriptor *StateDescriptor `protobuf:"bytes,3,opt,name=state_descriptor,json=stateDescriptor,proto3" json:"state_descriptor,omitempty"`
@@ -287,8 +287,8 @@ type StateEntry struct {
 	Found bool `protobuf:"varint,3,opt,name=found,proto3" json:"found,omitempty"`
 	// In ReadSnapshot, the key group of the key. For an operator state, the index of the subtask.
 	KeyGroup uint32 `protobuf:"varint,4,opt,name=key_group,json=keyGroup,proto3" json:"key_group,omitempty"`
-	// In ReadSnapshot, set if the value is one part of a large list or map, which has an entry for each part. Such
-	// entries are ordered by this field instead of the key.
+	// In ReadSnapshot, set if the value is one part of a large list or map. Each part is a separate entry. Such entries
+	// are ordered by this field instead of the key.
 	Part          []byte `protobuf:"bytes,20,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -362,12 +362,12 @@ func (x *StateEntry) GetPart() []byte {
 type ScanRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	State *StateSelector         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// At most this many entries; 0 means 1000, at most 10000.
+	// The maximum number of entries in a page. 0 means 1000, and the limit is 10000.
 	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// From the page before; empty for the first.
+	// The next_page_token of the previous page, or empty for the first page.
 	PageToken []byte `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	KeysOnly  bool   `protobuf:"varint,4,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
-	// Answer with decoded in place of entries.
+	// If set, the response fills in `decoded` instead of `entries`.
 	Decode        bool `protobuf:"varint,5,opt,name=decode,proto3" json:"decode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -441,7 +441,7 @@ func (x *ScanRequest) GetDecode() bool {
 type ScanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Entries []*StateEntry          `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// Empty on the last page.
+	// The token with which to request the next page. Empty on the last page.
 	NextPageToken   []byte           `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	Type            string           `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	StateDescriptor *StateDescriptor `protobuf:"bytes,4,opt,name=state_descriptor,json=stateDescriptor,proto3" json:"state_descriptor,omitempty"`
@@ -531,9 +531,11 @@ type QueryRequest struct {
 	Job         string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	StateName   string `protobuf:"bytes,3,opt,name=state_name,json=stateName,proto3" json:"state_name,omitempty"`
-	// At most 10,000 keys, such as 7 or apple; bytes are hexadecimal digits. Without keys the answer is a page.
+	// The keys to read, at most 10,000, as text such as "7" or "apple". Bytes are written as hexadecimal digits. If no
+	// keys are given, the response is a page.
 	Keys []string `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
-	// string, int64, float64, bool, json or bytes. The default is the job's type, or string if that is unknown.
+	// The type of the keys: string, int64, float64, bool, json or bytes. The default is the job's key type, or string if
+	// that is unknown.
 	KeyType string `protobuf:"bytes,5,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// For a map: return only the value of this entry.
 	MapKey *string `protobuf:"bytes,6,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
@@ -541,7 +543,7 @@ type QueryRequest struct {
 	Live bool `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"`
 	// The maximum number of entries in a page. 0 means 1,000, and the limit is 10,000.
 	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// From the previous page; empty for the first.
+	// The next_page_token of the previous page, or empty for the first page.
 	PageToken     string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -642,11 +644,11 @@ func (x *QueryRequest) GetPageToken() string {
 
 type QueryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each requested key, in order, or those of a page.
+	// One entry for each requested key, in order, or the entries of a page.
 	Entries []*QueryEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	// The checkpoint that was read; 0 for live state, and for a job that started empty and has no checkpoint yet.
 	CheckpointId uint64 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// Empty on the last page.
+	// The token with which to request the next page. Empty on the last page.
 	NextPageToken string `protobuf:"bytes,3,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -705,10 +707,11 @@ func (x *QueryResponse) GetNextPageToken() string {
 
 type QueryEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in a request.
+	// The key as text, in the same form as in QueryRequest.
 	Key   string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Found bool   `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`
-	// A list is an array and a map an object. Bytes are hexadecimal digits, and integers beyond 2^53 are strings.
+	// The value as JSON. A list is an array, and a map is an object. Bytes are hexadecimal digits, and integers beyond
+	// 2^53 are strings.
 	Value         *structpb.Value `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -767,7 +770,7 @@ func (x *QueryEntry) GetValue() *structpb.Value {
 
 type DescribeSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The directory of _metadata: chk-N of a job, or that of a savepoint.
+	// The directory that contains _metadata: a job's chk-N directory, or a savepoint's directory.
 	Path          string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -859,16 +862,16 @@ type SnapshotDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Kind  SnapshotKind           `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.v1.SnapshotKind" json:"kind,omitempty"`
-	// The release that wrote it.
+	// The Holdfast release that wrote the snapshot.
 	HoldfastVersion string `protobuf:"bytes,3,opt,name=holdfast_version,json=holdfastVersion,proto3" json:"holdfast_version,omitempty"`
 	JobId           string `protobuf:"bytes,4,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	JobName         string `protobuf:"bytes,5,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	CheckpointId    uint64 `protobuf:"varint,6,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	// When the checkpoint began, ms since 1970.
 	TimestampMs int64 `protobuf:"varint,7,opt,name=timestamp_ms,json=timestampMs,proto3" json:"timestamp_ms,omitempty"`
-	// In the order of the job's specification.
+	// The snapshot's operators, in the order of the job's specification.
 	Operators []*SnapshotOperatorDescription `protobuf:"bytes,8,rep,name=operators,proto3" json:"operators,omitempty"`
-	// All files, each counted once however often it is named, and their bytes.
+	// The number of distinct files in the snapshot, and their total size.
 	Files     uint64 `protobuf:"varint,9,opt,name=files,proto3" json:"files,omitempty"`
 	FileBytes uint64 `protobuf:"varint,10,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
 	// Bytes of state and output in _metadata itself.
@@ -1005,14 +1008,14 @@ func (x *SnapshotDescription) GetKeyTypes() []*KeyType {
 
 type SnapshotOperatorDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in the job's specification at that time.
+	// The operator, as the job's specification defined it when the snapshot was taken.
 	Operator *Operator `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
 	// For a source: where reading continues.
 	Positions []*Position                   `protobuf:"bytes,2,rep,name=positions,proto3" json:"positions,omitempty"`
 	Subtasks  []*SnapshotSubtaskDescription `protobuf:"bytes,3,rep,name=subtasks,proto3" json:"subtasks,omitempty"`
-	// In the order of the operator's states.
+	// The keyed states, in the order in which the operator declares them.
 	States []*SnapshotStateDescription `protobuf:"bytes,4,rep,name=states,proto3" json:"states,omitempty"`
-	// In the order of its operator states.
+	// The operator states, in the order in which the operator declares them.
 	OperatorStates []*SnapshotOperatorStateDescription `protobuf:"bytes,5,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1089,11 +1092,11 @@ type SnapshotSubtaskDescription struct {
 	KeyGroupStart uint32                 `protobuf:"varint,2,opt,name=key_group_start,json=keyGroupStart,proto3" json:"key_group_start,omitempty"`
 	// Exclusive.
 	KeyGroupEnd uint32 `protobuf:"varint,3,opt,name=key_group_end,json=keyGroupEnd,proto3" json:"key_group_end,omitempty"`
-	// canonical, or the backend's own; each once.
+	// The distinct formats in which the state is stored: "canonical", or a backend's native format.
 	Formats   []string `protobuf:"bytes,4,rep,name=formats,proto3" json:"formats,omitempty"`
 	Files     uint64   `protobuf:"varint,5,opt,name=files,proto3" json:"files,omitempty"`
 	FileBytes uint64   `protobuf:"varint,6,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
-	// The part of those bytes in files that other checkpoints of the job may share.
+	// The part of file_bytes that is in files which other checkpoints of the job may share.
 	SharedBytes   uint64 `protobuf:"varint,7,opt,name=shared_bytes,json=sharedBytes,proto3" json:"shared_bytes,omitempty"`
 	InlineBytes   uint64 `protobuf:"varint,8,opt,name=inline_bytes,json=inlineBytes,proto3" json:"inline_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1189,7 +1192,7 @@ func (x *SnapshotSubtaskDescription) GetInlineBytes() uint64 {
 type SnapshotStateDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	State *StateDescriptor       `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// Absent where only the backend that wrote the snapshot could count them.
+	// The number of entries in the state. Absent if only the backend that wrote the snapshot could count them.
 	Entries *uint64 `protobuf:"varint,2,opt,name=entries,proto3,oneof" json:"entries,omitempty"`
 	// Keys and values.
 	Bytes         *uint64 `protobuf:"varint,3,opt,name=bytes,proto3,oneof" json:"bytes,omitempty"`
@@ -1319,13 +1322,13 @@ type ReadSnapshotRequest struct {
 	// Read only these keys, at most 10,000; keys without a value are left out. If empty, read all keys.
 	Keys     [][]byte `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
 	KeysOnly bool     `protobuf:"varint,5,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
-	// A large list or map may come in several entries of the same key, one after the other,
-	// each with some of its elements.
+	// If set, a large list or map may be sent as several consecutive entries with the same key, each holding some of the
+	// elements.
 	InParts bool `protobuf:"varint,6,opt,name=in_parts,json=inParts,proto3" json:"in_parts,omitempty"`
 	// The caller's declaration of the state. Values are converted or refused as in a restore into a job with this
 	// descriptor. If absent, they are returned as stored.
 	Declared *StateDescriptor `protobuf:"bytes,7,opt,name=declared,proto3" json:"declared,omitempty"`
-	// Like declared, for an operator state.
+	// Like `declared`, but for an operator state.
 	DeclaredOperator *OperatorStateDescriptor `protobuf:"bytes,8,opt,name=declared_operator,json=declaredOperator,proto3" json:"declared_operator,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1419,12 +1422,12 @@ func (x *ReadSnapshotRequest) GetDeclaredOperator() *OperatorStateDescriptor {
 
 type ReadSnapshotResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Set in the first message, which is sent even if there are no entries.
+	// The state's descriptor. Set in the first message, which is sent even if there are no entries.
 	StateDescriptor *StateDescriptor `protobuf:"bytes,1,opt,name=state_descriptor,json=stateDescriptor,proto3" json:"state_descriptor,omitempty"`
-	// All entries have found set. With a TTL, values include their timestamps, and expired values are included, because
-	// nothing expires within a snapshot.
+	// The state's entries, all with `found` set. With a TTL, values include their timestamps, and expired values are
+	// included, because nothing expires within a snapshot.
 	Entries []*StateEntry `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
-	// As in GetResponse; the entries are ordered by subtask and key then.
+	// Set for an operator state, as in GetResponse. The entries are then ordered by subtask and key.
 	OperatorState *OperatorStateDescriptor `protobuf:"bytes,3,opt,name=operator_state,json=operatorState,proto3" json:"operator_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1601,7 +1604,7 @@ type VerifySnapshotResponse_Problem struct {
 }
 
 type VerifySnapshotResponse_Verified struct {
-	// The last message; without it the verification was not finished.
+	// The summary, which is the last message. If it is missing, the verification did not finish.
 	Verified *SnapshotVerified `protobuf:"bytes,2,opt,name=verified,proto3,oneof"`
 }
 
@@ -1609,10 +1612,10 @@ func (*VerifySnapshotResponse_Problem) isVerifySnapshotResponse_Finding() {}
 
 func (*VerifySnapshotResponse_Verified) isVerifySnapshotResponse_Finding() {}
 
-// SnapshotProblem is one file that is not as _metadata says.
+// SnapshotProblem describes one file that does not match _metadata.
 type SnapshotProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Relative to the job's directory, or to the savepoint's.
+	// The file's path, relative to the job's directory or the savepoint's directory.
 	Path   string        `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Fault  SnapshotFault `protobuf:"varint,2,opt,name=fault,proto3,enum=holdfast.v1.SnapshotFault" json:"fault,omitempty"`
 	Detail string        `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
@@ -1749,7 +1752,7 @@ func (x *SnapshotVerified) GetProblems() uint32 {
 	return 0
 }
 
-// WriteSnapshotRequest is one part of a savepoint. The first message is begin, and an operator's change must come
+// WriteSnapshotRequest is one part of a savepoint. The first message is `begin`, and an operator's change must come
 // before the entries of its states.
 type WriteSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1851,12 +1854,12 @@ func (*WriteSnapshotRequest_Entries) isWriteSnapshotRequest_Part() {}
 
 type BeginSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The savepoint gets a directory of its own in this one.
+	// The parent directory in which the savepoint's own directory is created.
 	Directory string `protobuf:"bytes,1,opt,name=directory,proto3" json:"directory,omitempty"`
 	// The checkpoint or savepoint to start from, as in DescribeSnapshotRequest. Everything that is not changed is copied
 	// from it. If empty, the savepoint contains only the data that is sent.
 	Base string `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
-	// The job's name, for display. The default is the name in base.
+	// The job's name, for display. The default is the name in `base`.
 	JobName       string `protobuf:"bytes,3,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1913,24 +1916,26 @@ func (x *BeginSnapshot) GetJobName() string {
 	return ""
 }
 
-// OperatorChange describes the changes to one operator. Anything that it does not mention is copied from base.
+// OperatorChange describes the changes to one operator. Anything that it does not mention is copied from the base
+// snapshot.
 type OperatorChange struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// Leave out the operator with all its state. No other field may be set then.
+	// If set, the operator and all its state are omitted. No other field may then be set.
 	Removed bool `protobuf:"varint,2,opt,name=removed,proto3" json:"removed,omitempty"`
-	// States whose entries are sent. They take the place of those of the same name.
+	// The states whose entries will be sent. They replace any existing states with the same names.
 	States         []*StateDescriptor         `protobuf:"bytes,3,rep,name=states,proto3" json:"states,omitempty"`
 	OperatorStates []*OperatorStateDescriptor `protobuf:"bytes,4,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	// States of either kind that are left out.
+	// The names of the keyed states and operator states to omit.
 	RemovedStates []string `protobuf:"bytes,5,rep,name=removed_states,json=removedStates,proto3" json:"removed_states,omitempty"`
-	// For a source: the start positions, which replace all of its positions in base. A partition without a position is
-	// read from its first offset.
+	// For a source: the start positions, which replace all of its positions in the base snapshot. A partition without a
+	// position is read from its first offset.
 	Positions []*Position `protobuf:"bytes,6,rep,name=positions,proto3" json:"positions,omitempty"`
-	// The number of key groups that the job will have. 0 means the number in base, or 128 for a new operator.
+	// The number of key groups that the job will have. 0 means the number in the base snapshot, or 128 for a new
+	// operator.
 	MaxParallelism uint32 `protobuf:"varint,7,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
-	// The type of the keys that are sent, as in OperatorInput. It must match the type in base if any state of base is
-	// kept.
+	// The type of the keys that are sent, as in OperatorInput. It must match the type in the base snapshot if any of that
+	// snapshot's state is kept.
 	KeyType       string `protobuf:"bytes,8,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2022,7 +2027,7 @@ func (x *OperatorChange) GetKeyType() string {
 	return ""
 }
 
-// EntriesOfState are some entries of a state that an OperatorChange named, in any order.
+// EntriesOfState holds entries, in any order, for a state that an OperatorChange has named.
 type EntriesOfState struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`

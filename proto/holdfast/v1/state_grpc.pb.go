@@ -35,10 +35,10 @@ const (
 // StateService lets tools read state and write savepoints. It never changes a job. Operator state can be read only from
 // checkpoints, because the live copy is in the worker's process.
 type StateServiceClient interface {
-	// Get reads keys of one named state, live or of a completed checkpoint.
+	// Get reads keys of one named state, from the live state or from a completed checkpoint.
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
-	// Scan pages through one named state, ordered by subtask, key group and key.
-	// A key that exists throughout is seen exactly once.
+	// Scan pages through one named state, ordered by subtask, key group and key. A key that exists throughout the scan is
+	// seen exactly once.
 	Scan(ctx context.Context, in *ScanRequest, opts ...grpc.CallOption) (*ScanResponse, error)
 	// Query reads keys or a page of a keyed state, by default from the newest completed checkpoint. Keys are text and values are JSON.
 	// Any node answers. Clients with typed state use holdfast.simple.v1.QueryService instead.
@@ -47,11 +47,12 @@ type StateServiceClient interface {
 	// call and the next two from the storage. The directory must be below one of the node's allowed roots, or the call
 	// fails with PATH_NOT_ALLOWED. It fails with RESTORE_FAILED if the snapshot is missing or damaged.
 	DescribeSnapshot(ctx context.Context, in *DescribeSnapshotRequest, opts ...grpc.CallOption) (*DescribeSnapshotResponse, error)
-	// ReadSnapshot streams one state of such a snapshot, ordered by key group and key, so that two snapshots can be
-	// compared while they are read. An error after some entries means that the rest could not be read.
+	// ReadSnapshot streams one state of a checkpoint or savepoint, ordered by key group and key, so that two snapshots
+	// can be compared while they are read. An error after some entries means that the rest could not be read.
 	ReadSnapshot(ctx context.Context, in *ReadSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadSnapshotResponse], error)
-	// VerifySnapshot reads every file of such a snapshot, and sends each problem that it finds, followed by a summary. It
-	// fails with NOT_FOUND (CHECKPOINT_NOT_FOUND) if a running job has meanwhile replaced the checkpoint with newer ones.
+	// VerifySnapshot reads every file of a checkpoint or savepoint, and sends each problem that it finds, followed by a
+	// summary. It fails with NOT_FOUND (CHECKPOINT_NOT_FOUND) if a running job has meanwhile replaced the checkpoint with
+	// newer ones.
 	VerifySnapshot(ctx context.Context, in *VerifySnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifySnapshotResponse], error)
 	// WriteSnapshot writes a savepoint that a job can start from, either by changing another snapshot or only from the
 	// data that is sent. Any node writes it; the directory must be below one of the node's allowed roots. The savepoint
@@ -165,10 +166,10 @@ type StateService_WriteSnapshotClient = grpc.ClientStreamingClient[WriteSnapshot
 // StateService lets tools read state and write savepoints. It never changes a job. Operator state can be read only from
 // checkpoints, because the live copy is in the worker's process.
 type StateServiceServer interface {
-	// Get reads keys of one named state, live or of a completed checkpoint.
+	// Get reads keys of one named state, from the live state or from a completed checkpoint.
 	Get(context.Context, *GetRequest) (*GetResponse, error)
-	// Scan pages through one named state, ordered by subtask, key group and key.
-	// A key that exists throughout is seen exactly once.
+	// Scan pages through one named state, ordered by subtask, key group and key. A key that exists throughout the scan is
+	// seen exactly once.
 	Scan(context.Context, *ScanRequest) (*ScanResponse, error)
 	// Query reads keys or a page of a keyed state, by default from the newest completed checkpoint. Keys are text and values are JSON.
 	// Any node answers. Clients with typed state use holdfast.simple.v1.QueryService instead.
@@ -177,11 +178,12 @@ type StateServiceServer interface {
 	// call and the next two from the storage. The directory must be below one of the node's allowed roots, or the call
 	// fails with PATH_NOT_ALLOWED. It fails with RESTORE_FAILED if the snapshot is missing or damaged.
 	DescribeSnapshot(context.Context, *DescribeSnapshotRequest) (*DescribeSnapshotResponse, error)
-	// ReadSnapshot streams one state of such a snapshot, ordered by key group and key, so that two snapshots can be
-	// compared while they are read. An error after some entries means that the rest could not be read.
+	// ReadSnapshot streams one state of a checkpoint or savepoint, ordered by key group and key, so that two snapshots
+	// can be compared while they are read. An error after some entries means that the rest could not be read.
 	ReadSnapshot(*ReadSnapshotRequest, grpc.ServerStreamingServer[ReadSnapshotResponse]) error
-	// VerifySnapshot reads every file of such a snapshot, and sends each problem that it finds, followed by a summary. It
-	// fails with NOT_FOUND (CHECKPOINT_NOT_FOUND) if a running job has meanwhile replaced the checkpoint with newer ones.
+	// VerifySnapshot reads every file of a checkpoint or savepoint, and sends each problem that it finds, followed by a
+	// summary. It fails with NOT_FOUND (CHECKPOINT_NOT_FOUND) if a running job has meanwhile replaced the checkpoint with
+	// newer ones.
 	VerifySnapshot(*VerifySnapshotRequest, grpc.ServerStreamingServer[VerifySnapshotResponse]) error
 	// WriteSnapshot writes a savepoint that a job can start from, either by changing another snapshot or only from the
 	// data that is sent. Any node writes it; the directory must be below one of the node's allowed roots. The savepoint

@@ -10,7 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// MayAccess reports whether a job may read or write a place. A directory, whose URL ends with a slash, also matches a grant without that slash.
+// MayAccess reports whether a job may read or write the location at url. A directory, whose URL ends with a slash, also matches a
+// grant without that slash.
 func MayAccess(grants []*holdfastv1.PlaceGrant, job, url string, write bool) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.PlaceGrant) bool {
 		return g.Write == write && Match(g.Jobs, job) && (Match(g.Place, url) || Match(g.Place+"/", url))
@@ -25,7 +26,7 @@ func Verb(write bool) string {
 	return "read"
 }
 
-// normalizePlaces checks grants of places, and returns them in order and without repetitions.
+// normalizePlaces validates location grants, and returns them sorted and without duplicates.
 func normalizePlaces(grants []*holdfastv1.PlaceGrant) (out []*holdfastv1.PlaceGrant, err error) {
 	for _, g := range grants {
 		_, rest, isURL := strings.Cut(g.GetPlace(), "://")

@@ -20,7 +20,7 @@ const Any = "*"
 
 // Limits on the rules, which must all fit into one log entry.
 const (
-	// MaxGrants is the most grants that a cluster keeps, counting roles, secrets and places together.
+	// MaxGrants is the maximum number of grants in a cluster, counting grants of roles, secrets and locations together.
 	MaxGrants = 2000
 	// MaxNameBytes bounds a name or a pattern.
 	MaxNameBytes = 256
@@ -53,12 +53,12 @@ func Of(grants []*holdfastv1.Grant, user string, groups []string) (own []*holdfa
 	return own
 }
 
-// Give reports whether one of the grants gives a role for the job of this name.
+// Give reports whether any of the grants gives the specified role for the named job.
 func Give(grants []*holdfastv1.Grant, role holdfastv1.Role, job string) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) && Match(g.Jobs, job) })
 }
 
-// GiveSome reports whether one of the grants gives a role for at least one job.
+// GiveSome reports whether any of the grants gives the specified role for at least one job.
 func GiveSome(grants []*holdfastv1.Grant, role holdfastv1.Role) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) })
 }
@@ -89,7 +89,7 @@ func Administrators(list string) (grants []*holdfastv1.Grant, err error) {
 	return grants, nil
 }
 
-// Normalize checks rules, and returns them in order and without repetitions.
+// Normalize validates rules, and returns them sorted and without duplicates.
 func Normalize(r *holdfastv1.Rules) (*holdfastv1.Rules, error) {
 	if n := Count(r); n > MaxGrants {
 		return nil, fmt.Errorf("there are %d rules, at most %d are allowed; use groups and patterns", n, MaxGrants)

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// checkDivided checks that a very large list and map are stored by entry (package byentry) in their own key group, and survive
-// snapshots and removals. A backend passes if it finds key groups with keyedstate.Batch and keyedstate.HashKey.
+// checkDivided checks that very large lists and maps are stored entry by entry (package byentry) in their own key group, and
+// survive snapshots and removals. A backend passes if it finds key groups with keyedstate.Batch and keyedstate.HashKey.
 func checkDivided(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -52,7 +52,7 @@ func checkDivided(t T, f backend.Factory) {
 	closeState(t, st)
 }
 
-// The states of kindSpace that are divided.
+// These are the states of kindSpace that are stored entry by entry.
 const dividedList, dividedMap = 20, 22
 
 func surveyed(t T, st backend.State, sp *keyedstate.SpaceConfig) *byentry.State {

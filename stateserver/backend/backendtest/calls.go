@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// The constant now is the time of every call, except in the checks of kinds, which are the only checks with a TTL.
+// The constant `now` is the time of every call, except in the checks of kinds, which are the only checks with a TTL.
 const now = 1_000_000
 
 // batch makes sections.
@@ -53,7 +53,7 @@ type row struct {
 	value string
 }
 
-// get looks keys up, in one Get.
+// `get` looks up the given keys with a single Get.
 func get(t T, st backend.State, state uint32, group int64, keys []string) []row {
 	t.Helper()
 	var lengths []uint32

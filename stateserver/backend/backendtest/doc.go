@@ -2,6 +2,5 @@
 //
 //	func TestConformance(t *testing.T) { backendtest.Run(t, mybackend.New) }
 //
-// It checks each guarantee of package backend against a map. It takes some seconds,
-// and is to be run with -race too.
+// It checks each guarantee of package backend against a map. It takes some seconds, and should be run with -race too.
 package backendtest

@@ -15,7 +15,7 @@ import (
 
 // Files is checkpoint storage in memory. It implements [backend.Files].
 type Files struct {
-	// Inline puts files up to this size into their handles, in bytes.
+	// Inline is the size, in bytes, up to which a file is stored inside its handle.
 	Inline int
 	// FailWrites, if set, is the error with which every write fails.
 	FailWrites error

@@ -15,7 +15,7 @@ import (
 // kindTTL is the TTL of the states of kindSpace that have one, in ms.
 const kindTTL = 1000
 
-// kindSpace has a state of each kind, with a TTL and without.
+// kindSpace returns a space that contains states of every kind, both with and without a TTL.
 func kindSpace() keyedstate.SpaceConfig {
 	return keyedstate.SpaceConfig{Start: 0, End: 16, NumGroups: 16, States: []keyedstate.StateConfig{
 		{ID: 20, Kind: keyedstate.KindList}, {ID: 21, Kind: keyedstate.KindList, Type: keyedstate.TypeInt64, TTLMs: kindTTL},
@@ -26,7 +26,7 @@ func kindSpace() keyedstate.SpaceConfig {
 	}}
 }
 
-// elements, entries and mapKeys are operands.
+// `elements`, `entries` and mapKeys encode the operands of list and map operations.
 func elements(values ...string) string {
 	var b []byte
 	for _, v := range values {
@@ -164,7 +164,7 @@ func checkKindRefusals(t T, f backend.Factory) {
 	defer n.close()
 	sp := kindSpace()
 	o, st := newOracle(sp), open(t, n, sp)
-	// Less than half of what a batch may have.
+	// This is less than half of the maximum size of a batch.
 	large := strings.Repeat("v", keyedstate.DefaultMaxValueBytes*2/3)
 	apply(t, st, o, (&batch{}).op(20, keyedstate.ByHash, keyedstate.OpAppend, "k", elements(large)).
 		op(22, keyedstate.ByHash, keyedstate.OpMapPut, "k", entries(large, "a")).op(25, keyedstate.ByHash, keyedstate.OpAdd, "n", number(1)))

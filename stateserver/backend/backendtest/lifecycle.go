@@ -12,7 +12,7 @@ import (
 
 func contains(err error, part string) bool { return strings.Contains(err.Error(), part) }
 
-// slice yields entries of a list.
+// `slice` iterates over a slice of entries.
 type slice struct {
 	list []backend.Entry
 	at   int
@@ -73,7 +73,7 @@ func checkRescale(t T, f backend.Factory) {
 	}
 }
 
-// rescaled fills a state, compares it, and returns what its snapshot has.
+// `rescaled` fills a state, compares it with `want`, and returns the entries of its snapshot.
 func rescaled(t T, n *node, from, to keyedstate.SpaceConfig, files *Files, want *oracle, fill func(backend.State)) []backend.Entry {
 	t.Helper()
 	st := open(t, n, to)

@@ -54,8 +54,8 @@ func randomBatch(r *rand.Rand, space keyedstate.SpaceConfig, keys, ops int) *bat
 	return b
 }
 
-// randomKey returns one of a number of keys. They vary widely in length, contain zero bytes, and include the empty key and prefixes
-// of other keys.
+// randomKey returns one of `keys` possible keys. The keys vary widely in length, contain zero bytes, and include the empty key and
+// prefixes of other keys.
 func randomKey(r *rand.Rand, keys int) string {
 	switch n := r.IntN(keys); n % 4 {
 	case 0:

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// place is a key in a state and a key group.
+// `place` identifies a key within a state and a key group.
 type place struct {
 	state, group uint32
 	key          string
@@ -44,7 +44,7 @@ func (o *oracle) config(state uint32) *keyedstate.StateConfig {
 	return &keyedstate.StateConfig{ID: state}
 }
 
-// group returns where a key belongs, by its hash or by what the section names.
+// `group` returns the key group of a key: either the group that the section names, or the group that the key hashes to.
 func (o *oracle) group(named int64, key []byte) uint32 {
 	if named != keyedstate.ByHash {
 		return uint32(named)
@@ -82,7 +82,7 @@ func (o *oracle) apply(sections []keyedstate.Section) {
 	}
 }
 
-// combined computes ADD, MIN and MAX on numbers.
+// `combined` computes ADD, MIN and MAX on numbers.
 func combined(typ keyedstate.Type, op keyedstate.Op, old, operand string) string {
 	a, b := binary.LittleEndian.Uint64([]byte(old)), binary.LittleEndian.Uint64([]byte(operand))
 	var r uint64
@@ -96,7 +96,7 @@ func combined(typ keyedstate.Type, op keyedstate.Op, old, operand string) string
 	return string(binary.LittleEndian.AppendUint64(nil, r))
 }
 
-// entries lists everything in the order of backend.Entries.
+// `entries` returns all entries in the order of backend.Entries.
 func (o *oracle) entries() []backend.Entry {
 	var out []backend.Entry
 	for p, v := range o.values {
@@ -129,7 +129,7 @@ func difference(got, want []backend.Entry) string {
 	return ""
 }
 
-// expect compares a state with the oracle: by Scan, by Get and by Bytes.
+// `expect` compares a state with the oracle, using Scan, Get and Bytes.
 func (o *oracle) expect(t T, st backend.State, when string) {
 	t.Helper()
 	want := o.entries()

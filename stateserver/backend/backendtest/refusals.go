@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// refusal is a batch that must be refused after a valid one.
+// `refusal` describes an invalid batch that follows a valid batch and must be refused.
 type refusal struct {
 	name  string
 	space func() keyedstate.SpaceConfig

@@ -13,7 +13,7 @@ import (
 // near reports whether a reported size is within a quarter of the real one.
 func near(got, want int64) bool { return 4*max(got-want, want-got) <= want }
 
-// size returns the real bytes and entries of a state.
+// `size` returns the actual size in bytes and the number of entries of a state.
 func (o *oracle) size(state uint32) (bytes, entries int64) {
 	for p, v := range o.values {
 		if p.state == state {
@@ -23,7 +23,7 @@ func (o *oracle) size(state uint32) (bytes, entries int64) {
 	return bytes, entries
 }
 
-// expectSizes compares the size of each state with the real one, and returns the real size of all.
+// expectSizes compares each state's reported size with its actual size, and returns the actual total.
 func (o *oracle) expectSizes(t T, st backend.State, when string) (all int64) {
 	t.Helper()
 	for _, s := range o.space.States {
@@ -117,7 +117,7 @@ func checkLengthsAfterRestore(t T, f backend.Factory) {
 	}
 }
 
-// loaded returns a new state that is filled with the entries of a snapshot.
+// `loaded` returns a new state that is filled with the entries of a snapshot.
 func loaded(t T, n *node, sp keyedstate.SpaceConfig, files backend.Files, handles []*holdfastv1.StateHandle) backend.State {
 	t.Helper()
 	es, err := n.b.ReadSnapshot(t.Context(), backend.Spec{Name: "read-1", Space: sp}, files, handles)

@@ -40,8 +40,7 @@ func restore(t T, n *node, sp keyedstate.SpaceConfig, files backend.Files, handl
 	return st
 }
 
-// expectSnapshot compares what handles restore, and what is read from them, with
-// the oracle.
+// expectSnapshot restores and reads the snapshot that `handles` describes, and compares both results with the oracle.
 func (o *oracle) expectSnapshot(t T, n *node, files backend.Files, handles []*holdfastv1.StateHandle, when string) {
 	t.Helper()
 	st := restore(t, n, o.space, files, handles)
@@ -133,7 +132,7 @@ func rowOfSnapshots(t T, f backend.Factory, incremental bool) {
 		apply(t, st, o, randomBatch(r, space(), 2000, 3000))
 		var base *backend.Base
 		for id := uint64(1); id <= rounds(50); id++ {
-			// Few changes most of the time, many now and then.
+			// Most rounds make few changes, and an occasional round makes many.
 			apply(t, st, o, randomBatch(r, space(), 2000, []int{5, 5, 40, 0, 700}[id%5]))
 			handles := write(t, cut(t, st, id), files, base, incremental)
 			if id < 4 || id%7 == 0 {
@@ -162,9 +161,9 @@ func checkGivenUp(t T, f backend.Factory) {
 		apply(t, st, o, randomBatch(r, space(), 1000, 60))
 		sn := cut(t, st, id)
 		switch r.IntN(3) {
-		case 0: // given up before it was written
+		case 0: // aborted before it was written
 			sn.Release()
-		case 1: // written, and not completed
+		case 1: // written but not completed
 			write(t, sn, files, base, true)
 		default:
 			handles := write(t, sn, files, base, true)
@@ -207,7 +206,7 @@ func checkFailedWrite(t T, f backend.Factory) {
 	closeState(t, st)
 }
 
-// chainOf makes a snapshot of several parts, where the backend does so.
+// chainOf writes a snapshot that consists of several parts, if the backend supports that.
 func chainOf(t T, n *node, files *Files) (*oracle, []*holdfastv1.StateHandle) {
 	t.Helper()
 	r := newRand(71)
@@ -222,8 +221,8 @@ func chainOf(t T, n *node, files *Files) (*oracle, []*holdfastv1.StateHandle) {
 	return o, base.Handles
 }
 
-// checkDamage checks that a missing, truncated or changed part makes restoring and reading fail with its name, and that nothing
-// else is restored instead.
+// checkDamage checks that a missing, truncated or changed part makes restoring and reading fail with an error that names the part,
+// and that nothing else is restored instead.
 func checkDamage(t T, f backend.Factory) {
 	files := NewFiles()
 	writer := newNode(t, f)

@@ -66,7 +66,7 @@ func (w *flakyWriter) Commit() (*holdfastv1.StateHandle, error) {
 	return nil, errStorage
 }
 
-// churn rewrites a few hundred keys with larger values, and deletes and adds some, so that a state which frees memory does so.
+// churn rewrites a few hundred keys with larger values, and deletes and adds some, to make the state reclaim memory if it can.
 func churn(t T, st backend.State, o *oracle, round int) {
 	t.Helper()
 	for part := range 8 {
@@ -102,7 +102,7 @@ func checkWriteAgain(t T, f backend.Factory) {
 		churn(t, st, o, 0)
 		base := &backend.Base{ID: 1, Handles: write(t, cut(t, st, 1), files, nil, incremental)}
 		round := 1
-		// The last one fails at its first Commit only.
+		// The last snapshot fails only at its first Commit.
 		for id, at := range failing {
 			churn(t, st, o, round)
 			when := fmt.Sprintf("storage failed at call %d, incremental %v", at, incremental)
@@ -126,7 +126,7 @@ func checkWriteAgain(t T, f backend.Factory) {
 }
 
 // checkAfterRestore checks that a restored state can be cut at once for any checkpoint, including 0 and the one that it was
-// restored from. It must also allow a second cut for the same checkpoint, after a written and after an aborted one.
+// restored from. It must also allow a second cut for the same checkpoint, whether the first cut was written or aborted.
 func checkAfterRestore(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// T is what a check needs of *testing.T.
+// T is the subset of *testing.T that a check needs.
 type T interface {
 	Helper()
 	Errorf(format string, args ...any)
@@ -76,7 +76,7 @@ func rounds(n uint64) uint64 {
 	return n
 }
 
-// Try runs the suite, or the named checks, and returns the failures by check instead of failing a test. It serves to show that the
+// Try runs the suite, or the named checks, and returns the failures by check instead of failing a test. It is used to show that the
 // suite finds a fault. dir is the directory for the backends' files.
 func Try(ctx context.Context, dir string, f backend.Factory, checks ...string) map[string][]string {
 	out := map[string][]string{}
@@ -172,7 +172,7 @@ func (n *node) close() {
 	}
 }
 
-// The function left lists the files that remain below a directory.
+// The function `left` lists the files that remain below a directory.
 func left(t T, dir string) []string {
 	t.Helper()
 	var out []string

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// checkTimers checks that timers are found in time order over all key groups (package timers): while they are set and deleted,
-// after a restore, and with other key groups.
+// checkTimers checks that timers are found in time order across all key groups (package timers). It checks this while timers are
+// being set and deleted, after a restore, and after the key groups change.
 func checkTimers(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -82,7 +82,7 @@ func randomTimers(r *rand.Rand, o *oracle, ops int) *batch {
 	return b
 }
 
-// expectTimers asks for what is due, page by page.
+// expectTimers queries the due timers page by page, and compares them with the oracle.
 func (o *oracle) expectTimers(t T, st backend.State, index *timers.Index, r *rand.Rand) {
 	t.Helper()
 	q := timers.Query{UntilMs: r.Int64N(400) - 150, Limit: 1 + r.IntN(50), MaxBytes: 1 << 20}

@@ -14,19 +14,20 @@ import (
 )
 
 const (
-	// downloads is how many files a node downloads at a time in the background.
+	// `downloads` is the number of files that a node downloads concurrently in the background.
 	downloads = 3
 	// downloadPause is the wait before a download that failed or found no room is retried.
 	downloadPause = 2 * time.Second
 )
 
-// PacedBytes is the size from which the writer of a file waits for the disk (rule F19).
+// PacedBytes is the file size from which a writer waits for the disk to catch up (rule F19).
 const PacedBytes = 1 << 20
 
 // ErrNoRoom means that the disk has no room for a download. The file can still be read.
 var ErrNoRoom = errors.New("the disk has no room for a copy")
 
-// Fetch downloads a named file now, unless the disk has it. Errors: ErrNoRoom, ErrUnavailable, ErrLost and those of ctx.
+// Fetch immediately downloads a file that came from Store.Name, unless it is already on disk. Errors: ErrNoRoom, ErrUnavailable,
+// ErrLost and those of ctx.
 func (f *File) Fetch(ctx context.Context) error {
 	s, e := f.s, f.e
 	s.mu.Lock()
@@ -46,7 +47,7 @@ func (f *File) Fetch(ctx context.Context) error {
 	return f.fetch(ctx)
 }
 
-// fetch downloads a file that nobody else is downloading. The caller holds mu, which is released meanwhile.
+// fetch downloads a file that nobody else is downloading. The caller holds mu, which is released during the download.
 func (f *File) fetch(ctx context.Context) error {
 	s, e := f.s, f.e
 	// A suspect file cannot be read in any other way, so it may use the disk's reserve.
@@ -61,13 +62,13 @@ func (f *File) fetch(ctx context.Context) error {
 	if err == nil && e.path == "" {
 		err = s.put(e, path, os.Rename)
 	}
-	_ = os.Remove(path) // it is gone if it was moved
+	_ = os.Remove(path) // the file no longer exists if it was moved
 	close(e.loading)
 	e.loading, e.retryAt = nil, time.Now().Add(downloadPause)
 	return err
 }
 
-// download writes a verified copy to a path.
+// `download` writes a verified copy of the file to the given path.
 func (f *File) download(ctx context.Context, path string) error {
 	write := func(fill func(io.Writer) error) error {
 		if err := os.MkdirAll(f.s.cfg.Dir, 0o700); err != nil {
@@ -132,7 +133,7 @@ func (s *Store) startWorker() {
 	}
 }
 
-// work downloads files until none is wanted.
+// `work` downloads files until no more are wanted.
 func (s *Store) work() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,7 +148,7 @@ func (s *Store) work() {
 			if errors.Is(err, ErrLost) {
 				s.cfg.Logger.Error("a checkpoint file cannot be downloaded", "err", err)
 			}
-			if err == nil || storage.Permanent(err) { // other files may well be there
+			if err == nil || storage.Permanent(err) { // other files may still be available
 				continue
 			}
 		}
@@ -161,8 +162,8 @@ func (s *Store) work() {
 	}
 }
 
-// mostWanted returns the next file to download, or nil. The result later reports whether files wait for another try. The caller
-// holds mu.
+// mostWanted returns the next file to download, or nil. The result `later` reports whether any files are waiting to be retried. The
+// caller holds mu.
 func (s *Store) mostWanted() (best *File, later bool) {
 	now := time.Now()
 	for _, e := range s.entries {

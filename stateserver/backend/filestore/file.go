@@ -27,7 +27,7 @@ type Storage interface {
 	ReadAt(ctx context.Context, h *holdfastv1.StateHandle, p []byte, offset int64) error
 }
 
-// MaxPeerRead is the most bytes that a peer is asked for at a time.
+// MaxPeerRead is the maximum number of bytes in one read from a peer.
 const MaxPeerRead = 1 << 20
 
 // Peer is the store of another node.
@@ -48,8 +48,8 @@ type Need int
 
 // The needs.
 const (
-	None    Need = iota // the file is read where it is
-	Standby             // a subtask may come to this node
+	None    Need = iota // the file is read from its sources
+	Standby             // a subtask may move to this node
 	Working             // a running subtask reads it
 	owned               // the user has its own link to the file, so evicting the copy would free nothing
 )
@@ -59,20 +59,20 @@ type File struct {
 	s    *Store
 	size int64
 	need Need
-	// The field own is the path of the user's own copy of the file, or "" if only the store has a copy.
+	// The field `own` is the path of the user's own copy of the file, or "" if only the store has a copy.
 	own string
-	// e is nil until the file is uploaded. At least one of the handles names a file that is in the storage.
+	// `e` is nil until the file is uploaded. At least one of the handles names a file that is in the storage.
 	e       *entry
 	handles []*holdfastv1.StateHandle
 	sources Sources
-	// The field lacking holds, for each peer that lacks this file, the time until which it is not asked again.
+	// `lacking` maps each peer that lacks this file to the time at which that peer may be asked again.
 	lacking      map[string]time.Time
 	refusedSince time.Time
 	lost         error
 	readers      map[*Reader]bool
 }
 
-// Name returns a reference to the file of a handle. It reads nothing.
+// Name returns a reference to the file that the handle describes. It does no I/O.
 func (s *Store) Name(h *holdfastv1.StateHandle, from Sources) (*File, error) {
 	if _, ok := HashOf(h.Sha256); !ok {
 		return nil, fmt.Errorf("%w: the checkpoint has no hash for %s", ErrLost, h.File)
@@ -87,7 +87,8 @@ func (s *Store) Track(path string, size int64) *File {
 	return &File{s: s, size: size, own: path, need: owned}
 }
 
-// StoredAs says where the file is from now on. All handles must have its hash. A tracked file becomes available to other users and nodes.
+// StoredAs records where the file is stored from now on. All handles must have the file's hash. A tracked file becomes available to
+// other users and nodes.
 func (f *File) StoredAs(from Sources, handles ...*holdfastv1.StateHandle) {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
@@ -97,23 +98,23 @@ func (f *File) StoredAs(from Sources, handles ...*holdfastv1.StateHandle) {
 		f.e.users[f] = true
 	}
 	if f.own != "" && f.e.path == "" {
-		_ = f.s.put(f.e, f.own, os.Link) // without hard links, Disown moves it
+		_ = f.s.put(f.e, f.own, os.Link) // if hard links are unsupported, Disown moves the file instead
 	}
 }
 
-// Disown leaves a tracked file to the store, which may evict it. The storage must keep the file (rule F4).
+// Disown hands a tracked file over to the store, which may evict it. The storage must keep the file (rule F4).
 func (f *File) Disown() {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
 	if f.own == "" || f.e.path == "" && f.s.put(f.e, f.own, os.Rename) != nil {
 		return
 	}
-	_ = os.Remove(f.own) // it is gone if it was moved
+	_ = os.Remove(f.own) // the file no longer exists if it was moved
 	f.own, f.need = "", Working
 	f.closeDescriptors()
 }
 
-// Want requests that a named file be downloaded in the background, whenever it is missing and the disk has room.
+// Want requests that a file from Store.Name be downloaded in the background, whenever it is missing and the disk has room.
 func (f *File) Want(need Need) {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
@@ -125,7 +126,7 @@ func (f *File) Want(need Need) {
 	}
 }
 
-// Release ends the reference.
+// Release drops the reference to the file.
 func (f *File) Release() {
 	f.s.mu.Lock()
 	own := f.own
@@ -135,18 +136,18 @@ func (f *File) Release() {
 	}
 	f.s.mu.Unlock()
 	if own != "" {
-		_ = os.Remove(own) // what stays is removed with its directory
+		_ = os.Remove(own) // any leftover is removed with its directory
 	}
 }
 
-// Distrust reports that wrong bytes were read from the file (rule F3).
+// Distrust tells the store that corrupt bytes were read from the file (rule F3).
 func (f *File) Distrust() {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
 	if f.e == nil {
 		return
 	}
-	if f.e.path == "" { // a peer may have sent them, and may have more damaged files
+	if f.e.path == "" { // a peer may have sent the corrupt bytes, and may have more damaged files
 		f.s.distrustUntil = time.Now().Add(distrustTime)
 	}
 	f.e.drop()
@@ -177,7 +178,7 @@ const (
 // errWrongCopy means that the hash of a peer's copy is wrong.
 var errWrongCopy = errors.New("its copy is damaged")
 
-// fromPeers calls the function read for each peer that may have the file, and reports whether one call has succeeded.
+// fromPeers calls the function `read` for each peer that may have the file, and reports whether one call has succeeded.
 func (f *File) fromPeers(ctx context.Context, read func(Peer) error) bool {
 	s := f.s
 	s.mu.Lock()
@@ -223,7 +224,7 @@ func (f *File) readPeer(ctx context.Context, peer Peer, p []byte, offset int64) 
 	return nil
 }
 
-// fromStorage calls the function read with the first handle whose file exists. Errors: ErrUnavailable, ErrLost and those of ctx.
+// fromStorage calls the function `read` with the first handle whose file exists. Errors: ErrUnavailable, ErrLost and those of ctx.
 func (f *File) fromStorage(ctx context.Context, read func(Storage, *holdfastv1.StateHandle) error) (err error) {
 	f.s.mu.Lock()
 	from, handles := f.sources.Storage, f.handles

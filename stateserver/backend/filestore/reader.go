@@ -10,19 +10,19 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Descriptor is a file that is open on the disk. Close may be called during a read, as with an os.File.
+// Descriptor is an open file on the local disk. Close may be called during a read, as with an os.File.
 type Descriptor interface {
 	io.ReaderAt
 	io.Closer
 }
 
-// Reader reads a file from the disk while it is there, and from its sources while it is not.
+// Reader reads a file from the local disk if a copy exists there, and otherwise from the file's sources.
 type Reader struct {
 	f    *File
 	open func(path string) (Descriptor, error)
-	// local is nil while no descriptor is open.
+	// `local` is nil while no descriptor is open.
 	local atomic.Pointer[descriptor]
-	// The field ahead holds bytes that were read from a source before they were needed.
+	// The field `ahead` holds bytes that were read from a source before they were needed.
 	ahead atomic.Pointer[window]
 }
 
@@ -36,7 +36,8 @@ type window struct {
 	data   []byte
 }
 
-// NewReader returns a reader that opens copies on the disk with the given function. It must be closed before the file is released.
+// NewReader returns a reader that opens copies on the disk with the given function. The reader must be closed before the file is
+// released.
 func (f *File) NewReader(open func(path string) (Descriptor, error)) *Reader {
 	r := &Reader{f: f, open: open}
 	f.s.mu.Lock()
@@ -48,7 +49,7 @@ func (f *File) NewReader(open func(path string) (Descriptor, error)) *Reader {
 	return r
 }
 
-// closeDescriptors makes the readers of a file look for it again. The caller holds mu.
+// closeDescriptors closes the descriptors of the file's readers, so that they locate the file again. The caller holds mu.
 func (f *File) closeDescriptors() {
 	for r := range f.readers {
 		r.closeDescriptor()
@@ -112,7 +113,7 @@ func (r *Reader) ReadAt(ctx context.Context, p []byte, offset, from, to int64) e
 	return nil
 }
 
-// readLocal reads from the disk. The result done is false if the file has to be read from a source.
+// readLocal reads from the disk. The result `done` is false if the file has to be read from a source.
 func (r *Reader) readLocal(p []byte, offset int64) (done bool, err error) {
 	for d := r.local.Load(); ; {
 		if d != nil {
@@ -127,8 +128,8 @@ func (r *Reader) readLocal(p []byte, offset int64) (done bool, err error) {
 	}
 }
 
-// reopen returns a descriptor in place of one whose read has failed, or nil if the disk has no readable copy. It returns an error only for
-// a tracked file, which may be nowhere else.
+// `reopen` returns a new descriptor to replace one whose read has failed, or nil if the disk has no readable copy. It returns an
+// error only for a tracked file, which may have no other copy.
 func (r *Reader) reopen(failed *descriptor, err error) (*descriptor, error) {
 	f := r.f
 	f.s.mu.Lock()

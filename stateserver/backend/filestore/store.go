@@ -32,7 +32,8 @@ func HashOf(sum []byte) (h Hash, ok bool) {
 
 // Config holds the settings of a Store.
 type Config struct {
-	// Dir belongs to the store alone. It must be on the file system of the files that are given to [Store.Track].
+	// Dir is a directory for the store's exclusive use. It must be on the same file system as the files that are passed to
+	// [Store.Track].
 	Dir string
 	// Spare reserves n bytes of the disk for a download, or reports that there is no room. It may be nil.
 	Spare func(n int64) bool
@@ -54,34 +55,35 @@ type Store struct {
 	running int // download workers
 	// remoteReads is Usage.RemoteReads.
 	remoteReads int64
-	// The field silent holds, for each unresponsive peer, the time until which it is not asked. No peer is asked for ranges until
+	// `silent` maps each unresponsive peer to the time at which it may be asked again. No peer is asked for byte ranges before
 	// distrustUntil.
 	silent        map[string]time.Time
 	distrustUntil time.Time
 }
 
-// entry is a file that the store has, or that somebody has named. Store.mu guards its fields.
+// `entry` is a file that the store holds, or that has been passed to Store.Name. Store.mu guards its fields.
 type entry struct {
 	hash Hash
 	size int64
-	// The field path is "" unless the file is on the disk. The field arrived is when it was put there.
+	// The field `path` is "" unless the file is on the disk. The field `arrived` is when it was put there.
 	path    string
 	arrived time.Time
 	users   map[*File]bool
-	// released is when the last user left.
+	// `released` is the time at which the last user released the file.
 	released time.Time
-	// suspect means that wrong bytes were read, so that only a verified download may be used.
+	// `suspect` is set if corrupt bytes were read. Only a verified download may then be used.
 	suspect bool
-	// loading is closed when the current download ends; it is nil if there is none. The next one starts no earlier than retryAt.
+	// `loading` is closed when the current download ends, and is nil if no download is running. The next download starts no earlier
+	// than retryAt.
 	loading chan struct{}
 	retryAt time.Time
 	reads   atomic.Int64
 }
 
-// heat returns the reads per byte.
+// `heat` returns the number of reads per byte of the file.
 func (e *entry) heat() float64 { return float64(e.reads.Load()+1) / float64(e.size+1) }
 
-// need returns the user with the greatest need of a copy, and that need.
+// `need` returns the user with the greatest need for a copy, and that need.
 func (e *entry) need() (user *File, most Need) {
 	for f := range e.users {
 		if f.need > most {
@@ -138,7 +140,7 @@ func (s *Store) entryOf(hash Hash, size int64) *entry {
 	return e
 }
 
-// put makes a complete, verified file the copy of an entry, by os.Link or os.Rename. The caller holds mu.
+// `put` installs a complete, verified file as the entry's copy. `move` is os.Link or os.Rename. The caller holds mu.
 func (s *Store) put(e *entry, from string, move func(from, to string) error) error {
 	path := s.pathOf(e.hash) + unsynced
 	if err := errors.Join(os.MkdirAll(s.cfg.Dir, 0o700), move(from, path)); err != nil {
@@ -153,14 +155,14 @@ func (e *entry) drop() {
 	if e.path == "" {
 		return
 	}
-	_ = os.Remove(e.path) // a file that stays is found again after a restart
+	_ = os.Remove(e.path) // a leftover file is found again after a restart
 	e.path = ""
 	for f := range e.users {
 		f.closeDescriptors()
 	}
 }
 
-// ReadAt fills p from the copy of a file, for another node. It returns fs.ErrNotExist if there is no copy.
+// ReadAt serves a read from another node by filling p from the local copy of a file. It returns fs.ErrNotExist if there is no copy.
 func (s *Store) ReadAt(hash Hash, p []byte, offset int64) error {
 	s.mu.Lock()
 	var f *os.File
@@ -185,7 +187,7 @@ func (s *Store) Evict(bytes int64) {
 	s.startWorker() // so that downloads resume when there is room again
 }
 
-// evict is like Evict, for copies with at most the given need. It reports whether there were enough. The caller holds mu.
+// evict is like Evict, for copies with at most the given need. It reports whether it could free enough bytes. The caller holds mu.
 func (s *Store) evict(bytes int64, most Need) bool {
 	type candidate struct {
 		e    *entry
@@ -209,14 +211,14 @@ func (s *Store) evict(bytes int64, most Need) bool {
 }
 
 const (
-	// ackDelay is how long an unused file is kept although no checkpoint names it, because its ack may not have reached this node's
-	// log yet.
+	// ackDelay is how long an unused file is kept even though no checkpoint refers to it. The ack that refers to the file may not
+	// have reached this node's log yet.
 	ackDelay = 2 * time.Second
 	// syncAge is the age at which a copy is synced. By then most tables are gone, and the kernel has written the others.
 	syncAge = 30 * time.Second
 )
 
-// Tidy deletes the copies that are neither in use nor named, and makes older copies durable.
+// Tidy deletes the copies that are neither in use nor listed in `named`, and makes older copies durable.
 func (s *Store) Tidy(now time.Time, named map[Hash]bool) {
 	s.mu.Lock()
 	for hash, e := range s.entries {
@@ -253,7 +255,7 @@ func (s *Store) sync(before time.Time) {
 	}
 }
 
-// Usage has the sizes of a store's files, in bytes.
+// Usage holds the sizes of a store's files, in bytes.
 type Usage struct {
 	// Local is the size of the copies on the disk. Missing is the size of the files that running subtasks must read from elsewhere,
 	// and MissingStandby the size of the files that a keeper lacks.

@@ -27,7 +27,7 @@ func (s *state) Apply(sections []keyedstate.Section, nowMs int64) error {
 
 func (s *state) apply(sections []keyedstate.Section) error {
 	if s.fits() && s.valuesFit(sections) {
-		return s.run(sections, nil) // without an undo log it cannot fail
+		return s.run(sections, nil) // without an undo log, `run` cannot fail
 	}
 	s.undo.Reset()
 	err := s.run(sections, &s.undo)
@@ -46,7 +46,7 @@ func (s *state) apply(sections []keyedstate.Section) error {
 // chunks.
 const safeBytes = 1 << 30
 
-// fits reports whether no limit can be reached even if every key is new.
+// `fits` reports whether the batch stays within all limits even if every key is new.
 func (s *state) fits() bool {
 	for i := range s.states {
 		bound := s.batch.Bound(i)
@@ -61,7 +61,7 @@ func (s *state) fits() bool {
 	return true
 }
 
-// limits checks the states that the batch touched as they are now.
+// `limits` checks the current sizes of the states that the batch touched.
 func (s *state) limits() error {
 	for i := range s.states {
 		limit := s.cfg.States[i].MaxBytes
@@ -72,8 +72,8 @@ func (s *state) limits() error {
 	return nil
 }
 
-// run applies checked sections. With an undo log it also watches the size of each
-// table, and may stop with an error to be rolled back.
+// `run` applies validated sections. If given an undo log, it also watches the size of each table and may stop with an error. The
+// caller must then roll the batch back.
 func (s *state) run(sections []keyedstate.Section, u *keyedstate.Undo) error {
 	hashes := s.batch.Hashes()
 	for i := range sections {
@@ -142,7 +142,7 @@ func (s *state) applyOp(si, group int, op keyedstate.Op, hash uint32, key, opera
 	d.rows = d.rows || t.rows
 }
 
-// combine applies an op whose result depends on the value that is there.
+// `combine` applies an op whose result depends on the existing value.
 func (s *state) combine(t *table, typ keyedstate.Type, op keyedstate.Op, hash uint32, key, operand []byte) {
 	old, found := t.get(hash, key)
 	value, exists := keyedstate.Merge(typ, op, s.merged[:0], old, found, operand)

@@ -22,7 +22,7 @@ func Register(r *backend.Registry) error {
 	return r.Alias(OldName, Name)
 }
 
-// heap is the backend, which creates States on the heap. It has no state of its own.
+// `heap` is the backend. It creates States on the heap, and has no state of its own.
 type heap struct{}
 
 // New is the [backend.Factory].

@@ -17,26 +17,26 @@ const (
 	maxMerged = 32
 )
 
-// part is a file of a chain, with the changes of the generations (from, to]. For the full file, the field from has no meaning.
+// `part` is one file of a chain. It holds the changes of the generations (from, to]. For the full file, `from` has no meaning.
 type part struct {
 	handle   *holdfastv1.StateHandle
 	from, to uint32
 	merged   bool
 }
 
-// chain is a snapshot that was written, or restored.
+// `chain` is a snapshot that has been written or restored.
 type chain struct {
 	parts []part
-	// logged is the value of era.logged at the chain's cut.
+	// `logged` is the value of era.logged at the chain's cut.
 	logged int64
 	// tombs is the value of era.tombs at the cut of the chain's full file.
 	tombs int64
 }
 
-// The method to returns the last generation that the chain covers.
+// `to` returns the last generation that the chain covers.
 func (c *chain) to() uint32 { return c.parts[len(c.parts)-1].to }
 
-// The method full returns the generation of the chain's full file.
+// The method `full` returns the generation of the chain's full file.
 func (c *chain) full() uint32 { return c.parts[0].to }
 
 // deltaBytes returns the size of all files but the full one.
@@ -47,7 +47,7 @@ func (c *chain) deltaBytes() (n int64) {
 	return n
 }
 
-// small returns the index of the first file that a merge would replace.
+// `small` returns the index of the first file that a merge would replace.
 func (c *chain) small() int {
 	i := len(c.parts)
 	for i > 1 && !c.parts[i-1].merged {
@@ -70,8 +70,8 @@ type chains struct {
 	restored *chain
 }
 
-// base returns the chain of a completed checkpoint, or nil if it is unknown here. It forgets all other chains, which are older or
-// were aborted.
+// `base` returns the chain of a completed checkpoint, or nil if the chain is unknown here. It forgets all other chains, which are
+// older or were aborted.
 func (c *chains) base(b *backend.Base) *chain {
 	if b == nil {
 		return nil
@@ -105,7 +105,7 @@ func (c *chains) add(checkpoint uint64, ch *chain) {
 	c.written[checkpoint] = ch
 }
 
-// shared returns a part as a later snapshot names it.
+// `shared` returns the part in the form in which a later snapshot refers to it.
 func (p part) shared() part {
 	p.handle = proto.CloneOf(p.handle)
 	p.handle.Shared = p.handle.File != "" // inline parts are repeated in each ack

@@ -21,13 +21,13 @@ func (r ref) off() int         { return int(r&0xffff) * unit }
 type chunk struct {
 	data []byte // nil: the number is free
 	used int
-	dead int // bytes of entries that are dead
+	dead int // total size of the dead entries, in bytes
 	// tombs is the size of the tombstones, which become garbage once a full snapshot makes them unnecessary.
 	tombs  int
 	newest uint32 // the newest generation in which any of its entries changed
 }
 
-// garbage returns what evacuation would free.
+// `garbage` returns the number of bytes that evacuating the chunk would free.
 func (c *chunk) garbage(full uint32) int {
 	if c.newest <= full {
 		return c.dead + c.tombs
@@ -35,12 +35,12 @@ func (c *chunk) garbage(full uint32) int {
 	return c.dead
 }
 
-// entry returns the entry at a reference, in place.
+// `entry` returns the entry that r refers to, without copying it.
 func (t *table) entry(r ref) entry {
 	return entry(t.chunks[r.chunk()].data[r.off():])
 }
 
-// write appends an entry to the log with room for its value.
+// `write` appends an entry to the log, and reserves `room` bytes for its value.
 func (t *table) write(key, value []byte, room int, changed, flag uint32) ref {
 	size := entrySize(len(key), room)
 	if c := &t.chunks[t.tail]; len(c.data)-c.used < size {
@@ -80,7 +80,7 @@ func (t *table) newChunk(size int) {
 	t.chunks = append(t.chunks, c)
 }
 
-// full reports whether the table may run out of chunk numbers.
+// `full` reports whether the table may run out of chunk numbers.
 func (t *table) full() bool { return len(t.chunks)-len(t.free) > maxChunks-spareChunks }
 
 // drop frees the number and the memory of a chunk.
@@ -92,8 +92,8 @@ func (t *table) drop(i int) {
 	t.free = append(t.free, uint16(i))
 }
 
-// each calls f with every entry of a chunk, dead ones and tombstones too, from an offset on, until f returns false. It returns the
-// offset at which it stopped.
+// `each` calls f for every entry of the chunk, including dead entries and tombstones, until f returns false. It starts at the
+// offset `from`, and returns the offset at which it stopped.
 func (c *chunk) each(from int, f func(off int, e entry) bool) int {
 	for from < c.used {
 		e := entry(c.data[from:])

@@ -2,20 +2,20 @@ package filesystem
 
 import "encoding/binary"
 
-// An entry in a chunk, in units of 8 bytes. All numbers are uint32, little endian.
+// The layout of an entry in a chunk. Entries are sized in units of 8 bytes. All numbers are little-endian uint32s.
 const (
 	keyLenAt   = 0  // with flags
 	valueLenAt = 4  // bytes
 	sizeAt     = 8  // the size of the whole entry, in units
 	changedAt  = 12 // generation of its last change
 	deadAt     = 16 // the generation in which a newer entry replaced it, or 0
-	keyAt      = 20 // then the value, then unused room
+	keyAt      = 20 // the key, followed by the value and any unused space
 
 	unit = 8
 
 	// tombstone marks the deletion of the key in the generation of the entry's last change. No slot refers to a tombstone.
 	tombstone = 1 << 31
-	// heir is set if a sealed generation may contain the key, so that the next snapshot must record its deletion.
+	// `heir` is set if a sealed generation may contain the key, so that the next snapshot must record the key's deletion.
 	heir  = 1 << 30
 	flags = tombstone | heir
 )
@@ -40,17 +40,16 @@ func (e entry) value() []byte {
 	return e[from : from+e.u32(valueLenAt)]
 }
 
-// room returns the largest value, in bytes, that fits into the entry.
+// `room` returns the size in bytes of the largest value that fits into the entry.
 func (e entry) room() int { return e.size() - keyAt - int(e.keyLen()) }
 
-// bytes returns what the entry counts towards the size of its state.
+// `bytes` returns the number of bytes that the entry contributes to the size of its state.
 func (e entry) bytes() int64 { return int64(e.keyLen()) + int64(e.u32(valueLenAt)) }
 
-// at reports whether the entry belongs to the state as it was when a generation was
-// sealed.
+// `at` reports whether the entry was part of the state when the given generation was sealed.
 func (e entry) at(generation uint32) bool {
 	return e.changed() <= generation && (e.dead() == 0 || e.dead() > generation)
 }
 
-// entrySize returns the size of an entry in bytes, with room for a value.
+// entrySize returns the size in bytes of an entry with a key of `key` bytes and `room` bytes for its value.
 func entrySize(key, room int) int { return (keyAt + key + room + unit - 1) / unit * unit }

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// cleaner tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, using credit that
-// the ops of batches earn, as in raftstore/keyed.
+// cleaner tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, spending credit
+// that is earned with each applied op, as in raftstore/keyed.
 type cleaner struct {
 	state, group int // the next table
 	credit       int64
@@ -16,7 +16,8 @@ type cleaner struct {
 const (
 	cleanPerOp    = 4
 	cleanPerBatch = 64
-	// cleanTables limits the tables that one batch cleans. keepCredit limits the credit that is saved up when tables were cheap.
+	// cleanTables limits the number of tables that are cleaned after one batch. keepCredit limits the unused credit that is carried
+	// over when tables were cheap to clean.
 	cleanTables = 32
 	keepCredit  = 1 << 12
 )
@@ -53,8 +54,8 @@ func (s *state) cleanUp(sections []keyedstate.Section) {
 // cost estimates the work of cleaning a table.
 func (t *table) cost() int64 { return int64(t.entries) + t.bytes/64 }
 
-// dropExpired removes all expired entries from the states with a TTL that are above their limit, and reports whether there are such
-// states.
+// dropExpired removes all expired entries from the states with a TTL that are above their limit, and reports whether there were any
+// such states.
 func (s *state) dropExpired() (dropped bool) {
 	for si := range s.states {
 		limit := s.cfg.States[si].MaxBytes
@@ -75,7 +76,7 @@ func (s *state) cleanTable(si, group int) {
 	if t == nil || cfg.TTLMs == 0 {
 		return
 	}
-	var keys [][]byte // copies, because the table moves its entries
+	var keys [][]byte // the keys are copied, because the table moves its entries
 	t.each(func(_ ref, e entry) bool {
 		if live, found := cfg.Live(nil, e.value(), s.nowMs); !found || len(live) < len(e.value()) {
 			keys = append(keys, slices.Clone(e.key()))

@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// A file is the magic and then records: length of the payload (uint32), CRC32C of
-// the payload (uint32), payload. The first byte of a payload is its type. DESIGN.md
-// has the payloads.
+// A file consists of the magic number followed by records. A record consists of the payload's length (uint32), the payload's CRC32C
+// (uint32) and the payload. The first byte of a payload is its type. DESIGN.md describes the payloads.
 const (
 	magic = "HFHEAP01"
 
@@ -25,12 +24,12 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// header is the first record.
+// `header` is the first record of a file.
 type header struct {
 	full       bool
 	checkpoint uint64
 	space      *keyedstate.SpaceConfig
-	// entries is the number of live entries of each state at the cut, for presizing tables.
+	// `entries` holds the number of live entries in each state at the cut. It is used to presize tables.
 	entries []int64
 }
 
@@ -57,7 +56,7 @@ func (w *fileWriter) begin(typ byte) {
 
 func (w *fileWriter) uvarint(v uint64) { w.buf = binary.AppendUvarint(w.buf, v) }
 
-// end closes the open record, if there is one.
+// `end` closes the open record, if there is one.
 func (w *fileWriter) end() {
 	if w.start < 0 {
 		return
@@ -97,7 +96,7 @@ func (w *fileWriter) header(h *header) {
 	w.end()
 }
 
-// entry begins the entry of a key.
+// `entry` starts writing the entry for a key.
 func (w *fileWriter) entry(state, group uint32, key []byte) {
 	if w.start >= 0 && (w.state != state || len(w.buf)-w.start >= blockBytes) {
 		w.end()

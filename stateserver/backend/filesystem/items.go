@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/keysort"
 )
 
-// lookBytes is how much of a log the snapshot's goroutine scans before it yields the lock to the state's owner.
+// lookBytes is the number of log bytes that the snapshot's goroutine scans before it yields the lock to the state's owner.
 const lookBytes = 128 << 10
 
 // items holds the entries that one table contributes to a snapshot.
@@ -31,9 +31,8 @@ func (it *items) reset() {
 
 func (it *items) entry(r ref) entry { return entry(it.data[r.chunk()][r.off():]) }
 
-// collect gathers the entries that a table had at generation gen and that changed after the generation in the parameter from. For a
-// full snapshot it gathers all entries, without tombstones. The caller holds s.mu, which collect releases briefly from time to
-// time.
+// collect gathers the entries that a table had at generation gen and that changed after generation `from`. For a full snapshot it
+// gathers all entries, without tombstones. The caller holds s.mu, which collect releases briefly from time to time.
 func (it *items) collect(s *state, t *table, from, gen uint32, full bool) error {
 	for i := 0; i < len(t.chunks); i++ {
 		if !full && t.chunks[i].newest <= from {
@@ -70,7 +69,7 @@ func (it *items) add(e entry, r ref, from, gen uint32, full bool) {
 	it.list = append(it.list, item{r: r, tomb: tomb})
 }
 
-// order returns the items in key order. If a key was deleted and set again, its value comes before its deletion.
+// `order` returns the items in key order. If a key was deleted and set again, its value comes before its deletion.
 func (it *items) order() []keysort.Place {
 	tombLast := func(i, j uint32) int {
 		switch a, b := it.list[i], it.list[j]; {

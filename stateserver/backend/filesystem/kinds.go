@@ -4,8 +4,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// valuesFit reports whether no list or map can become too large, even if all operands
-// for its state went to it.
+// valuesFit reports whether every list and map stays within the size limit, even if a single key received all the operands for its
+// state.
 func (s *state) valuesFit(sections []keyedstate.Section) bool {
 	hashes := s.batch.Hashes()
 	for i := range sections {

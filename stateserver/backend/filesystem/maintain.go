@@ -9,11 +9,11 @@ const (
 	longestRest = 6 * time.Hour
 )
 
-// round is the walk through the tables that the clock drives, so that a state without batches frees its memory too.
+// `round` is a periodic pass over the tables, so that a state frees its memory even if it receives no batches.
 type round struct {
 	state, group int // the next table
 	dueMs        int64
-	// busy is set if a batch has come since the last step.
+	// `busy` is set if a batch has arrived since the last step.
 	busy bool
 }
 

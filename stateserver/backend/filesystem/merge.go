@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// merge reads the files of a chain in parallel, and takes each key from the newest file that has it. It implements
+// `merge` reads the files of a chain in parallel, and takes each key from the newest file that has it. It implements
 // [backend.Entries], and holds one block of each file.
 type merge struct {
 	ctx   context.Context
 	cfg   *keyedstate.SpaceConfig
-	files []*fileReader // oldest first; nil at its end
+	files []*fileReader // oldest first; an element is nil once its file is exhausted
 	entry backend.Entry
-	last  backend.Entry // to find files out of order
+	last  backend.Entry // used to detect files whose entries are out of order
 	begun bool
 	err   error
 }
@@ -89,7 +89,7 @@ func (m *merge) Next() bool {
 	return false
 }
 
-// take copies the current entry of a file, because the file's reader is about to advance.
+// `take` copies the current entry of a file, because the file's reader is about to advance.
 func (m *merge) take(f *fileReader) bool {
 	m.last, m.entry = m.entry, m.last
 	m.entry.StateID, m.entry.KeyGroup = m.cfg.States[f.si].ID, f.group
@@ -103,8 +103,8 @@ func (m *merge) take(f *fileReader) bool {
 	return true
 }
 
-// smallest finds the file with the smallest key, the newest of those that have it;
-// -1 at the end.
+// `smallest` returns the index of the file with the smallest current key, preferring the newest file on a tie. It returns -1 when
+// all files are exhausted.
 func (m *merge) smallest() int {
 	best := -1
 	for i, f := range m.files {

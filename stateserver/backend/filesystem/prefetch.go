@@ -1,13 +1,12 @@
 package filesystem
 
 // warmBatch is how many lookups are prefetched at a time. A lookup in a state that exceeds the processor's caches needs two
-// dependent memory accesses. warm makes these accesses for a whole batch first, so that the processor overlaps them (as in
+// dependent memory accesses. `warm` makes these accesses for a whole batch first, so that the processor overlaps them (as in
 // raftstore/keyed).
 const warmBatch = 32
 
-// warm touches the slots and entries of up to warmBatch keys: all slots where a search
-// begins, and then the entry of the first slot that has the hash. The result
-// means nothing; it keeps the loads from being optimized away.
+// `warm` prefetches the slots and entries of up to warmBatch keys. It first touches every slot at which a search begins, and then
+// the entry of the first slot with a matching hash. The result is meaningless; it keeps the loads from being optimized away.
 func (d *stateData) warm(groups []int, hashes []uint64) (sink byte) {
 	var slots [warmBatch]uint64
 	var tables [warmBatch]*table

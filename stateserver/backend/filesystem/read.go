@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// maxRecord bounds a record that is read: a block and its last entry.
+// maxRecord is the maximum size of a record that can be read: one block plus its last entry.
 const maxRecord = blockBytes + 20<<20
 
 // fileReader reads the entries of one file. It holds one block.
@@ -30,7 +30,7 @@ type fileReader struct {
 	count uint64
 	done  bool
 
-	// The entry that the method next has read.
+	// The entry that the method `next` has read.
 	si         int
 	group      uint32 // the job's number
 	key, value []byte
@@ -60,12 +60,13 @@ func openFile(ctx context.Context, cfg *keyedstate.SpaceConfig, files backend.Fi
 
 func (f *fileReader) close() error { return f.src.Close() }
 
-// damaged names the file and what is wrong with it.
+// `damaged` returns an error that names the file and says what is wrong with it.
 func (f *fileReader) damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s: %s", backend.ErrDamaged, f.name, fmt.Sprintf(format, args...))
 }
 
-// fill reads len(b) bytes. If the file ends early, it prefers the reader's error about a wrong size or hash, which says more.
+// fill reads len(b) bytes. If the file ends early, it prefers the reader's error about a wrong size or hash, which is more
+// informative.
 func (f *fileReader) fill(b []byte) error {
 	_, err := io.ReadFull(f.r, b)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -173,7 +174,7 @@ func (f *fileReader) next() (bool, error) {
 	return true, nil
 }
 
-// nextBlock reads the next block, or the end.
+// nextBlock reads the next block, or the record that ends the file.
 func (f *fileReader) nextBlock() error {
 	typ, b, err := f.record()
 	if err != nil {
@@ -196,7 +197,7 @@ func (f *fileReader) nextBlock() error {
 		return f.damaged("it has %d entries, but %d were written", f.count, n)
 	}
 	f.done = true
-	// Only now is it known that size and hash of the file are right.
+	// The file's size and hash are verified only at EOF.
 	if _, err := f.r.ReadByte(); !errors.Is(err, io.EOF) {
 		if err == nil {
 			return f.damaged("the file has extra bytes after its end")
@@ -206,7 +207,7 @@ func (f *fileReader) nextBlock() error {
 	return nil
 }
 
-// payload takes a record apart. Reading past the end sets the field short and yields zeros.
+// `payload` decodes the payload of a record. Reading past the end sets `short` and yields zeros.
 type payload struct {
 	b     []byte
 	short bool

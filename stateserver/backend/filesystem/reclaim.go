@@ -7,7 +7,7 @@ import (
 // minGarbage is how many dead bytes any table may hold, however small it is.
 const minGarbage = 4 << 10
 
-// leastShare is the garbage that a chunk must have to be worth moving, in 256ths.
+// leastShare is the minimum fraction of garbage, in 256ths, at which a chunk is worth evacuating.
 const leastShare = 64
 
 // reclaim frees memory once more than a third of the log is dead. It drops a chunk with only dead entries at once. Otherwise it
@@ -39,12 +39,13 @@ func (t *table) reclaim(er *era) {
 	t.shrinkIndex()
 }
 
-// shrink frees every chunk that is mostly garbage, including tombstones that no snapshot needs any more. No snapshot may be held.
+// shrink frees every chunk that is mostly garbage, including tombstones that no snapshot needs any more. It must not be called
+// while a snapshot is held.
 func (t *table) shrink(er *era) {
 	for i := range t.chunks {
 		if c := &t.chunks[i]; c.garbage(er.full) > c.used/2 {
 			if i == t.tail {
-				t.tail = 0 // has no room, so the next write starts a chunk
+				t.tail = 0 // chunk 0 has no room, so the next write starts a new chunk
 			}
 			t.evacuate(er, i)
 		}
@@ -76,7 +77,7 @@ func (t *table) evacuate(er *era, i int) {
 	t.drop(i)
 }
 
-// relocate points the slot of an entry to where the entry is now.
+// `relocate` updates an entry's slot after the entry has moved.
 func (t *table) relocate(from, to ref) {
 	hash := uint32(keyedstate.HashKey(t.entry(to).key()))
 	mask := uint32(len(t.slots) - 1)

@@ -67,8 +67,8 @@ func (s *state) restoreFile(ctx context.Context, files backend.Files, h *holdfas
 	}
 }
 
-// presize makes the tables as large as they will be, if keys are spread evenly. Each entry takes at least three bytes of the file,
-// which bounds their number.
+// `presize` grows the tables to their final size, assuming that keys are spread evenly. Each entry takes at least three bytes of
+// the file, which bounds the number of entries.
 func (s *state) presize(entries []int64, size uint64) {
 	for si := range s.states {
 		groups := s.states[si].groups
@@ -85,7 +85,7 @@ func (s *state) presize(entries []int64, size uint64) {
 	}
 }
 
-// set changes one key without a batch.
+// `set` changes one key outside a batch.
 func (s *state) set(er *era, si, group int, key, value []byte, removed bool) {
 	t := s.table(si, group)
 	d := &s.states[si]

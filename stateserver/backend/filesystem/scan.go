@@ -42,7 +42,7 @@ func (s *state) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 	return page, keyedstate.Cursor{KeyGroup: s.cfg.End}, true, nil
 }
 
-// smallestKeys returns, sorted, the n smallest keys above the key low, or the n smallest of all keys if fromStart is set. It holds
+// smallestKeys returns, sorted, the n smallest keys greater than `low`, or the n smallest of all keys if fromStart is set. It holds
 // at most 2n keys at a time.
 func smallestKeys(t *table, fromStart bool, low []byte, n int) []ref {
 	var picked, smallest []ref
@@ -56,7 +56,7 @@ func smallestKeys(t *table, fromStart bool, low []byte, n int) []ref {
 		}
 		picked, smallest = smallest, picked
 	}
-	var top []byte // once n keys are known, the largest that can still matter
+	var top []byte // once n keys are known, the largest key that can still be in the result
 	t.each(func(r ref, e entry) bool {
 		if !fromStart && bytes.Compare(e.key(), low) <= 0 || top != nil && bytes.Compare(e.key(), top) >= 0 {
 			return true

@@ -15,7 +15,7 @@ const slackTombs = 1 << 20
 type snapshot struct {
 	s             *state
 	checkpoint    uint64
-	gen           uint32 // everything up to it belongs to the snapshot
+	gen           uint32 // all generations up to this one belong to the snapshot
 	logged, tombs int64  // the era's counters at the cut
 	entries       []int64
 	bytes         int64
@@ -24,8 +24,8 @@ type snapshot struct {
 	items items
 }
 
-// forget drops the deletions that later snapshots would need, once they outweigh the state. The next snapshot is then a full one.
-// The caller holds mu.
+// `forget` drops the tombstones that later snapshots would need, once the tombstones are larger than the state. The next snapshot
+// is then a full one. The caller holds mu.
 func (sn *snapshot) forget() {
 	er := &sn.s.era
 	if er.tombs-er.tombsAtFull > sn.bytes+slackTombs {
@@ -33,8 +33,8 @@ func (sn *snapshot) forget() {
 	}
 }
 
-// plan describes what a snapshot writes: a new file with the changes since the generation in the field from, or with everything if
-// the field keep is empty.
+// `plan` describes the new file that a snapshot writes. The file holds the changes since generation `from`, or the whole state if
+// `keep` is empty.
 type plan struct {
 	keep   []part
 	from   uint32
@@ -44,9 +44,9 @@ type plan struct {
 
 func (p *plan) isFull() bool { return len(p.keep) == 0 }
 
-// plan decides what to write on top of a base snapshot. It writes a full file once the files of changes would reach 1.5 times the
-// state. The bytes written are then at most twice the changes, including the overhead of entries, and a restore reads at most 2.5
-// times the state.
+// plan decides what to write on top of a base snapshot. It writes a full file once the delta files would reach 1.5 times the size
+// of the state. The bytes written are then at most twice the changes, including the overhead of entries, and a restore reads at
+// most 2.5 times the state.
 func (sn *snapshot) plan(base *backend.Base, incremental bool) plan {
 	s := sn.s
 	s.mu.Lock()

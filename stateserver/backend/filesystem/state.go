@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// errClosed is what a State answers after Close.
+// errClosed is the error that a State returns after Close.
 var errClosed = errors.New("the state is closed")
 
 // state implements [backend.State].
@@ -30,7 +30,7 @@ type state struct {
 
 	batch keyedstate.Batch
 	undo  keyedstate.Undo
-	// merged is scratch memory of combine, nowMs the time of the current batch.
+	// `merged` is a scratch buffer for `combine`. nowMs is the time of the current batch.
 	merged []byte
 	nowMs  int64
 	clean  cleaner
@@ -39,7 +39,7 @@ type state struct {
 
 // stateData is one named state: a table for each key group, and their totals.
 type stateData struct {
-	groups  []*table // by key group - Start; nil elements are empty
+	groups  []*table // indexed by key group minus Start; nil means an empty table
 	bytes   int64
 	entries int64
 	rows    bool // a table has had rows
@@ -53,7 +53,7 @@ func newState(cfg keyedstate.SpaceConfig) *state {
 	return s
 }
 
-// table returns the table of a key group for a change.
+// `table` returns the table of a key group, ready to be modified.
 func (s *state) table(si, group int) *table {
 	t := s.states[si].groups[group]
 	if t == nil {
@@ -88,8 +88,8 @@ func (s *state) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []
 	return nil
 }
 
-// getBatch looks up at most warmBatch keys and returns the remaining keys. The result more is false once dst is full. The parameter
-// from is the offset at which the values of this Get begin.
+// getBatch looks up at most warmBatch keys and returns the remaining keys. The result `more` is false once dst is full. `from` is
+// the offset at which the values of this Get begin.
 func (s *state) getBatch(si, named int, lengths []uint32, keys []byte, dst *keyedstate.Values, from int, nowMs int64) (rest []byte, more bool, err error) {
 	d, cfg := &s.states[si], &s.cfg.States[si]
 	var hashes [warmBatch]uint64
@@ -120,7 +120,8 @@ func (s *state) getBatch(si, named int, lengths []uint32, keys []byte, dst *keye
 	return rest, true, nil
 }
 
-// MayHaveRows reports whether there may be rows of divided lists, maps or values in a state, by its index in the configuration.
+// MayHaveRows reports whether a state may contain rows of divided lists, maps or values. si is the state's index in the
+// configuration.
 func (s *state) MayHaveRows(si int) bool { return s.states[si].rows }
 
 // Bytes implements [backend.State].

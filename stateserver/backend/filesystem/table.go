@@ -6,18 +6,18 @@ import (
 
 // era holds the state-wide values that every table needs.
 type era struct {
-	// gen is the generation that changes belong to. A cut seals it.
+	// `gen` is the generation that new changes belong to. A cut seals it.
 	gen uint32
-	// full is the generation of the full file in the newest completed snapshot. Deletions up to that generation are no longer
+	// `full` is the generation of the full file in the newest completed snapshot. Deletions up to that generation are no longer
 	// needed.
 	full uint32
-	// held is set while an open snapshot has yet to be written. No table may lose an entry then, because Write reads all of them
-	// again if it failed.
+	// `held` is set while an open snapshot has yet to be written. No table may drop an entry during that time, because a retry of
+	// Write reads all entries again.
 	held bool
-	// logged counts the bytes of the first change of each key in each generation, and tombs counts the bytes of tombstones. Both
-	// count from when the state was opened.
+	// `logged` counts the bytes of the first change of each key in each generation, and `tombs` counts the bytes of tombstones.
+	// Both count from when the state was opened.
 	logged, tombs int64
-	// tombsAtFull is the value that the field tombs had at the generation of the full file.
+	// tombsAtFull is the value that the field `tombs` had at the generation of the full file.
 	tombsAtFull int64
 }
 
@@ -25,14 +25,14 @@ type era struct {
 // of entries in chunks. A slot is 0, or hash<<32 | ref with the low 32 bits of the key's hash.
 type table struct {
 	slots   keyedstate.Index
-	chunks  []chunk  // 0 is never used, so that no slot of an entry is 0
+	chunks  []chunk  // chunk 0 is never used, so an occupied slot is never 0
 	free    []uint16 // numbers of chunks that were dropped
 	tail    int      // the chunk that is written to
 	entries int
 	bytes   int64      // keys + values
 	used    int        // bytes of the log
-	dead    int        // bytes of dead entries in it
-	rows    bool       // the table has had a row of a divided list, map or value
+	dead    int        // total size of the dead entries, in bytes
+	rows    bool       // set once the table has held a row of a divided list, map or value
 	memory  *footprint // of its state
 }
 
@@ -59,7 +59,7 @@ func (t *table) find(hash uint32, key []byte) (slot uint32, r ref, ok bool) {
 	}
 }
 
-// get returns the value of a key, in place. A nil table is empty.
+// `get` returns the value of a key without copying it. A nil table is empty.
 func (t *table) get(hash uint32, key []byte) ([]byte, bool) {
 	if t == nil {
 		return nil, false
@@ -71,8 +71,8 @@ func (t *table) get(hash uint32, key []byte) ([]byte, bool) {
 	return t.entry(r).value(), true
 }
 
-// put sets the value of a key. An entry of a sealed generation stays as it is for
-// the snapshot that has it, and a new one takes its place.
+// `put` sets the value of a key. An entry from a sealed generation is left intact for the snapshot that contains it, and a new
+// entry is written instead.
 func (t *table) put(er *era, hash uint32, key, value []byte) {
 	slot, r, ok := t.find(hash, key)
 	if !ok {
@@ -105,10 +105,10 @@ func (t *table) put(er *era, hash uint32, key, value []byte) {
 	t.reclaim(er)
 }
 
-// valueRoom returns the largest room that a value of n bytes may occupy.
+// valueRoom returns the maximum number of bytes that may be reserved for a value of n bytes.
 func valueRoom(n int) int { return 2*n + 32 }
 
-// insert makes the free slot that the method find returned refer to a new entry.
+// `insert` points a free slot, as returned by `find`, at a new entry.
 func (t *table) insert(slot, hash uint32, r ref) {
 	t.slots[slot] = uint64(hash)<<32 | uint64(r)
 	t.rows = t.rows || keyedstate.IsRow(t.entry(r).key())
@@ -138,7 +138,7 @@ func (t *table) remove(er *era, hash uint32, key []byte) {
 	t.reclaim(er)
 }
 
-// kill notes that something newer replaces an entry.
+// `kill` marks an entry as superseded by a newer change.
 func (t *table) kill(er *era, r ref) {
 	e := t.entry(r)
 	e.setU32(deadAt, er.gen)
@@ -146,7 +146,7 @@ func (t *table) kill(er *era, r ref) {
 	t.dead += e.size()
 }
 
-// each calls f with every entry that is there now.
+// `each` calls f for every live entry.
 func (t *table) each(f func(r ref, e entry) bool) {
 	if t == nil {
 		return

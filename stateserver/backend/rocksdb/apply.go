@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Apply implements backend.State. Sections are validated as in package keyed, and then written as one batch for each tree. Nothing
-// refuses a batch at that point, so the change is atomic unless the state is lost.
+// Apply implements backend.State. Sections are validated as in package keyed, and then written as one batch for each tree. A batch
+// cannot be refused at that point, so the change is atomic unless the state is lost.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64) error {
 	if err := s.alive(); err != nil {
 		return err
@@ -30,7 +30,7 @@ func (s *State) Apply(sections []keyedstate.Section, nowMs int64) error {
 	return s.sweepAfter(len(s.check.Hashes()), nowMs)
 }
 
-// pending is one operation of a batch that was checked.
+// `pending` is one operation of a validated batch.
 type pending struct {
 	section      int
 	st           *keyedstate.StateConfig
@@ -71,8 +71,8 @@ func (s *State) eachOp(sections []keyedstate.Section, f func(*pending) error) er
 	return nil
 }
 
-// build turns sections into Pebble batches. Most operations are written blindly. For the others, the key is read first, and the
-// resulting value is written.
+// `build` turns sections into Pebble batches. Most operations are written without reading the key. For the others, the key is read
+// first, and the resulting value is written.
 func (s *State) build(sections []keyedstate.Section, nowMs int64) error {
 	s.resetBatches()
 	o := overlay{s: s, nowMs: nowMs}
@@ -99,7 +99,7 @@ func (s *State) build(sections []keyedstate.Section, nowMs int64) error {
 
 // inOrder is like eachOp, but sorts the operations of each section by key. Only the order of operations on the same key matters.
 func (s *State) inOrder(sections []keyedstate.Section, f func(*pending) error) error {
-	defer s.letGo() // the input is only borrowed
+	defer s.letGo() // the input must not be retained
 	s.ops, s.order = s.ops[:0], s.order[:0]
 	err := s.eachOp(sections, func(p *pending) error {
 		if len(s.ops) > 0 && s.ops[0].section != p.section {
@@ -173,7 +173,7 @@ func (s *State) addPut(p *pending, nowMs int64) error {
 	return p.tree.batch.Set(s.key, value, nil)
 }
 
-// set adds the stored value of a key, or its deletion, to the batch of a tree.
+// `set` adds a write of the key's stored value to the tree's batch, or a deletion if `found` is false.
 func (s *State) set(t *tree, key, value []byte, found bool) error {
 	if !found {
 		return t.batch.Delete(key, nil)
@@ -188,7 +188,7 @@ func (s *State) resetBatches() {
 	}
 }
 
-// commit gives the batches to their trees. It first waits for an open cut if a batch could reach a table before that cut is
+// `commit` applies the batches to their trees. It first waits for an open cut if a batch could reach a table before that cut is
 // captured. That can happen if the batch fills the memtable, or if a manual compaction flushes it.
 func (s *State) commit() error {
 	for _, t := range s.trees {

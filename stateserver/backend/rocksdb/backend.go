@@ -23,8 +23,7 @@ import (
 // Name is the value of state.backend that selects this backend.
 const Name = "rocksdb"
 
-// DefaultCacheBytes is the memory for all states of a node where Env.CacheBytes
-// sets none.
+// DefaultCacheBytes is the memory budget for all states of a node if Env.CacheBytes is not set.
 const DefaultCacheBytes = 64 << 20
 
 // TransferThreadsOption sets how many files of one checkpoint are written or read at a time. The option has Flink's name.
@@ -33,8 +32,8 @@ const TransferThreadsOption = "state.backend.rocksdb.checkpoint.transfer.thread.
 // defaultTransferThreads is Flink's default for TransferThreadsOption.
 const defaultTransferThreads = 4
 
-// openTables returns how many tables all states of a node may have open: half of the files that the process
-// may open, so that connections and the log have the rest.
+// openTables returns how many tables all states of a node may have open: half of the files that the process may open, which leaves
+// the rest for connections and the log.
 func openTables() int {
 	const least, unknown, most = 64, 1 << 10, 1 << 16
 	var limit syscall.Rlimit
@@ -44,11 +43,12 @@ func openTables() int {
 	return int(min(max(limit.Cur/2, least), most))
 }
 
-// thresholds are the sizes in ../LARGE-STATE.md, which tests lower.
+// `thresholds` holds the sizes that ../LARGE-STATE.md describes. Tests lower them.
 type thresholds struct {
 	// eagerBytes is how many bytes are downloaded before a restore returns.
 	eagerBytes int64
-	// earlyBytes is the size from which a table is uploaded early. Pebble makes tables this large only in its lower levels, where they last.
+	// earlyBytes is the size from which a table is uploaded early. Pebble makes tables this large only in its lower levels, where
+	// tables are long-lived.
 	earlyBytes int64
 	// smallTreeBytes is the size below which a tree is folded, and sliceBytes is how much of it is folded at a time.
 	smallTreeBytes int64
@@ -78,7 +78,7 @@ type Backend struct {
 	closed bool
 }
 
-// New is the factory: it makes the backend of a node.
+// New creates the backend of a node. It is a backend.Factory.
 func New(env backend.Env) (backend.Backend, error) {
 	b := &Backend{
 		dir: env.Dir, memory: env.CacheBytes, transfers: defaultTransferThreads, log: env.Logger, thresholds: defaultThresholds,

@@ -4,11 +4,11 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// The type unseen decides which operations can be written without reading their key. Keys are hashed into slots, each with a few
+// The type `unseen` decides which operations can be written without reading their key. Keys are hashed into slots, each with a few
 // bytes of information that hold for every key in the slot.
 type unseen struct {
-	// waiting counts, for each slot, the operations merged since one of its keys was read. A high count forces a read, so that no
-	// key accumulates many operands, all of which a lookup would have to apply.
+	// `waiting` counts, for each slot, the operations that have been merged since one of the slot's keys was last read. A high
+	// count forces a read. This keeps a key from accumulating many operands, all of which a lookup would have to apply.
 	waiting []uint8
 	lengths lengths
 }
@@ -23,7 +23,7 @@ func slotOf(state uint32, hash uint64) uint64 {
 	return (hash ^ uint64(state)*0x9e3779b97f4a7c15) % slots
 }
 
-// plain reports whether a state stores a PUT's value unchanged.
+// `plain` reports whether a state stores a PUT's value unchanged.
 func plain(st *keyedstate.StateConfig) bool { return st.Kind == keyedstate.KindValue && st.TTLMs == 0 }
 
 // findReads adds the keys that must be read to the overlay.
@@ -42,7 +42,7 @@ func (s *State) findReads(o *overlay, sections []keyedstate.Section) error {
 	})
 }
 
-// mustRead notes an operation and reports whether its key must be read.
+// mustRead records an operation and reports whether its key must be read.
 func (u *unseen) mustRead(p *pending, limit int64) bool {
 	slot := slotOf(p.st.ID, p.hash)
 	must := p.op == keyedstate.OpMapDelete // it may leave nothing

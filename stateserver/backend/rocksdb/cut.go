@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// capture is a cut whose tables are being collected.
+// `capture` is a cut whose tables are being collected.
 type capture struct {
 	checkpoint uint64
 	trees      []treeCut
@@ -81,7 +81,7 @@ func (s *State) describe() meta {
 	return m
 }
 
-// capture waits for the flushes, collects the tables and measures them.
+// `capture` waits for the flushes, collects the tables and measures them.
 func (s *State) capture(c *capture) error {
 	for _, t := range c.trees {
 		if err := s.await(t.flushed); err != nil {
@@ -106,7 +106,7 @@ func (s *State) capture(c *capture) error {
 	return s.alive()
 }
 
-// add takes Pebble's checkpoint of a tree, by way of a temporary directory.
+// `add` takes a Pebble checkpoint of a tree, using a temporary directory.
 func (c *capture) add(t treeCut, dir string) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	err = t.db.Checkpoint(dir)
@@ -128,7 +128,8 @@ func (c *capture) add(t treeCut, dir string) (err error) {
 	return errors.Join(err, t.nothingLater(inCut))
 }
 
-// readSmallFiles reads the files of a Pebble checkpoint. Logs are left out: Pebble makes one even where it writes none.
+// readSmallFiles reads the files of a Pebble checkpoint. It skips write-ahead logs, which Pebble creates even when logging is
+// disabled.
 func readSmallFiles(dir string) (map[string][]byte, error) {
 	found, err := os.ReadDir(dir)
 	if err != nil {
@@ -196,7 +197,7 @@ func (s *State) cutIsOpen() bool {
 	return s.taking != nil
 }
 
-// settle waits until the newest cut is captured.
+// `settle` waits until the newest cut has been captured.
 func (s *State) settle() {
 	if s.taking != nil {
 		<-s.taking.done
@@ -204,5 +205,5 @@ func (s *State) settle() {
 	}
 }
 
-// tableName returns the file of a table.
+// tableName returns the file name of the table with number n.
 func tableName(n uint64) string { return fmt.Sprintf("%06d.sst", n) }

@@ -22,9 +22,9 @@ type disk struct {
 	vfs.FS
 	*life
 	root string // ends with a separator
-	// take waits until the node has room for n bytes of a table; it may be nil.
+	// `take` waits until the node has room for n bytes of a table. It may be nil.
 	take func(n int) error
-	// yield pauses a compaction for a checkpoint (rule F20); it may be nil.
+	// `yield` pauses a compaction during a checkpoint (rule F20). It may be nil.
 	yield func()
 }
 
@@ -90,8 +90,7 @@ func (d *disk) Link(oldname, newname string) error {
 	return d.swallow(newname, err)
 }
 
-// noLinks reports whether an error says that a file cannot be linked there, as on SMB and
-// exFAT.
+// noLinks reports whether err means that the file system does not support hard links, as with SMB and exFAT.
 func noLinks(err error) bool {
 	for _, e := range []error{syscall.EPERM, syscall.ENOTSUP, syscall.ENOSYS, syscall.EXDEV, syscall.EMLINK} {
 		if errors.Is(err, e) {
@@ -109,7 +108,7 @@ func (d *disk) Rename(oldname, newname string) error {
 // Unwrap implements vfs.FS.
 func (d *disk) Unwrap() vfs.FS { return d.FS }
 
-// file is a file of a disk.
+// `file` is a file that was opened through a `disk`.
 type file struct {
 	vfs.File
 	d    *disk
@@ -165,7 +164,8 @@ func (f yieldingFile) Write(p []byte) (int, error) {
 	return f.File.Write(p)
 }
 
-// ioBytes is how much of a table is written, or read in sequence, with one system call. Pebble would make a call for each block.
+// ioBytes is the number of table bytes that one system call writes or reads sequentially. Without buffering, Pebble would make one
+// call for each block.
 const ioBytes = 128 << 10
 
 var writeBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, ioBytes) }}
@@ -185,7 +185,7 @@ func newTableWriter(f *file) *tableWriter {
 // Write implements vfs.File.
 func (w *tableWriter) Write(p []byte) (int, error) { return w.buffer.Write(p) }
 
-// SyncTo implements vfs.File. It paces a large table by the disk (rule F19).
+// SyncTo implements vfs.File. It throttles the writing of a large table to the speed of the disk (rule F19).
 func (w *tableWriter) SyncTo(offset int64) (full bool, err error) {
 	if offset >= filestore.PacedBytes {
 		_, err = w.File.SyncTo(offset)
@@ -204,7 +204,7 @@ func (w *tableWriter) Close() (err error) {
 	return errors.Join(err, w.file.Close())
 }
 
-// The type nowhere stands for a file that could not be created.
+// The type `nowhere` stands for a file that could not be created.
 type nowhere struct{ name string }
 
 func (nowhere) Close() error                           { return nil }

@@ -14,9 +14,9 @@ import (
 // donor is a snapshot from which a state takes trees.
 type donor struct {
 	*meta
-	// tables has the parts by the prefix of their tree and their file name.
+	// `tables` holds the snapshot's parts, keyed by tree prefix and then by file name.
 	tables map[string]map[string]*holdfastv1.StateHandle
-	// states maps the indexes of the states to take to their indexes in the new configuration.
+	// `states` maps the index of each adopted state to its index in the new configuration.
 	states map[int]int
 }
 
@@ -74,7 +74,7 @@ func (d *donor) otherGroups(to *keyedstate.SpaceConfig) error {
 		d.Space.Start, d.Space.End, d.Space.NumGroups, to.Start, to.End, to.NumGroups)
 }
 
-// give selects states as backend.Donor.States does, and checks that they fit.
+// `give` selects the states to adopt, and checks that they are compatible. `numbers` has the same meaning as backend.Donor.States.
 func (d *donor) give(to *keyedstate.SpaceConfig, numbers map[uint32]uint32) error {
 	if d.Space.NumGroups != to.NumGroups || d.Space.CoPartitioned != to.CoPartitioned {
 		return d.otherGroups(to)

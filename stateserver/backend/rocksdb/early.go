@@ -10,19 +10,19 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// earlyUploads uploads the large tables of compactions between checkpoints (rule F10). Failures are ignored: the next checkpoint then uploads
-// the table itself, and what is left over becomes an orphan when the attempt ends.
+// earlyUploads uploads the large tables of compactions between checkpoints (rule F10). Failures are ignored: the next checkpoint
+// then uploads the table itself, and any leftover file becomes an orphan when the attempt ends.
 type earlyUploads struct {
 	worker sync.WaitGroup
 
 	mu sync.Mutex
-	// The channel wake is nil unless the state uploads early. leastBytes is the minimum size of a table that is uploaded early.
+	// The channel `wake` is nil unless the state uploads early. leastBytes is the minimum size of a table that is uploaded early.
 	wake       chan struct{}
 	leastBytes int64
-	// calm is set while only checkpoints flush memtables, so that even small tables last until the next one.
+	// `calm` is set while memtables are flushed only by checkpoints. Even small tables then survive until the next checkpoint.
 	calm  atomic.Bool
 	queue []queuedTable
-	// files has the uploads that no completed checkpoint is known to name.
+	// `files` holds the uploads that no completed checkpoint is known to refer to.
 	files map[*table]*earlyFile
 }
 
@@ -33,7 +33,7 @@ type queuedTable struct {
 
 type earlyFile struct {
 	*holdfastv1.StateHandle
-	// acked is set while a checkpoint that names the file may have completed.
+	// acked is set while a checkpoint that refers to the file may have completed.
 	acked bool
 }
 
@@ -63,19 +63,19 @@ func (s *State) UploadEarly(files backend.EarlyFiles) {
 func (s *State) uploadEarly(files backend.Files, q queuedTable) {
 	t, err := q.tree.fs.acquire(q.name)
 	if err != nil {
-		return // it has been compacted again
+		return // the table has been compacted again
 	}
 	defer t.release()
 	select {
 	case t.uploading <- struct{}{}:
 		defer func() { <-t.uploading }()
 	default:
-		return // a checkpoint is uploading it
+		return // a checkpoint is uploading the table
 	}
 	if t.uploaded != nil || t.file == nil || s.ctx.Err() != nil {
 		return
 	}
-	// The final state of a subtask has checkpoint 0 in its names too.
+	// The files for a subtask's final state also use checkpoint 0 in their names.
 	if h, err := s.uploadTable(s.ctx, files, t, "early."+t.part, true); err == nil && h.File != "" {
 		t.durable = t.uploaded
 		t.file.Disown()
@@ -107,7 +107,7 @@ func (e *earlyUploads) poke() {
 	}
 }
 
-// compacted queues the tables that a compaction has written.
+// `compacted` queues the tables that a compaction has written.
 func (e *earlyUploads) compacted(t *tree, c pebble.CompactionInfo) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -126,7 +126,7 @@ func (e *earlyUploads) compacted(t *tree, c pebble.CompactionInfo) {
 	e.poke()
 }
 
-// begin learns from a checkpoint's base whether the previous ack became part of a completed checkpoint.
+// `begin` uses a checkpoint's base to determine whether the previous ack became part of a completed checkpoint.
 func (e *earlyUploads) begin(checkpoint uint64, base *backend.Base) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -148,7 +148,7 @@ func (e *earlyUploads) begin(checkpoint uint64, base *backend.Base) {
 	e.poke()
 }
 
-// claim returns the early upload of a table for an ack, or nil.
+// `claim` returns the handle of a table's early upload for use in an ack, or nil if there is none.
 func (e *earlyUploads) claim(t *table) *holdfastv1.StateHandle {
 	e.mu.Lock()
 	defer e.mu.Unlock()

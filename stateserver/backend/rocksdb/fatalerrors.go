@@ -24,11 +24,11 @@ func (l *logger) Errorf(format string, args ...any) {
 	l.log.Warn("pebble: " + fmt.Sprintf(format, args...))
 }
 
-// errFatal is the value with which Fatalf panics through Pebble to a method of this package.
+// errFatal is the panic value that Fatalf uses to unwind through Pebble to a method of this package.
 var errFatal = errors.New("pebble has hit a fatal error")
 
 // Fatalf implements pebble.Logger. It must not return. Pebble expects it to end the process, but here only the state is lost.
-// Within a call from this package, it unwinds to that call; in one of Pebble's own goroutines, it ends that goroutine.
+// Within a call from this package, Fatalf unwinds to that call. In one of Pebble's own goroutines, it ends that goroutine.
 func (l *logger) Fatalf(format string, args ...any) {
 	l.fail(fmt.Errorf("%w: %s", errFatal, fmt.Sprintf(format, args...)))
 	if calledFromHere() {
@@ -37,7 +37,7 @@ func (l *logger) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// calledFromHere reports whether a method that recovers is on the stack.
+// calledFromHere reports whether a method that recovers from panics is on the stack.
 func calledFromHere() bool {
 	pcs := make([]uintptr, 128)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs)])
@@ -52,7 +52,7 @@ func calledFromHere() bool {
 	}
 }
 
-// guarded calls f, and turns a panic from Pebble into an error. Such a panic comes from Fatalf, or from a file that differs from
+// `guarded` calls f, and turns a panic from Pebble into an error. Such a panic comes from Fatalf, or from a file that differs from
 // what Pebble wrote.
 func guarded(fail func(error), f func() error) (err error) {
 	defer func() {

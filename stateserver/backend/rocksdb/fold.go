@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// maxTrees is how many trees a state keeps without folding one, unless one is small.
+// maxTrees is the number of trees that a state may have before one is folded into another. Small trees are folded regardless.
 const maxTrees = 4
 
-// folding is a tree whose keys are being moved into another one (rule F9). The moved keys stay in the source tree, outside its
-// spans, so that tree must never receive any keys itself. A restore excises the moved keys.
+// `folding` describes a tree whose keys are being moved into another one (rule F9). The moved keys stay in the source tree, outside
+// its spans, so that tree must never receive any keys itself. A restore excises the moved keys.
 type folding struct{ from, into *tree }
 
 // planFold chooses the next tree to fold, if any.
@@ -29,7 +29,8 @@ func (s *State) planFold() {
 	}
 }
 
-// fold moves one slice, or closes the tree once it owns nothing. It reports whether there is more to do now. No cut may be open.
+// `fold` moves one slice of keys, or closes the source tree once that tree owns no keys. It reports whether more work is due now.
+// It must not be called while a cut is open.
 func (s *State) fold() (more bool) {
 	from := s.folding.from
 	if from == nil {
@@ -43,7 +44,7 @@ func (s *State) fold() (more bool) {
 	if s.sweeper.compacting.Load() {
 		return false
 	}
-	if s.unseen.lengths.survey != nil { // it may be reading the tree
+	if s.unseen.lengths.survey != nil { // the survey may be reading the tree
 		s.unseen.lengths.forget()
 	}
 	s.shape.Lock()

@@ -40,7 +40,7 @@ func (s *State) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []
 	return nil
 }
 
-// lookupKeys is how many keys are put in order at a time.
+// lookupKeys is the number of keys that are sorted at a time.
 const lookupKeys = 1 << 10
 
 // lookup is the scratch memory of Get.
@@ -56,20 +56,20 @@ type lookup struct {
 	workers []worker
 
 	// These fields choose how a batch is looked up.
-	large    bool // tables hold more than memtables can
-	known    int  // the number of keys until the field large is computed again
-	absent   bool // most keys of the newest batch were not there
+	large    bool // the tables hold more data than the memtables can
+	known    int  // the number of keys until the field `large` is computed again
+	absent   bool // most keys of the latest batch were not found
 	parallel bool // many reads of the newest batch had to wait
 }
 
-// row is the result for one key. It points into a worker's values.
+// `row` is the result for one key. It points into a worker's value buffer.
 type row struct {
 	worker   *worker
 	from, to int
 	found    bool
 }
 
-// begin takes a number of keys and returns the rest of them.
+// `begin` takes the keys for the next batch, and returns the remaining keys.
 func (l *lookup) begin(cfg *keyedstate.SpaceConfig, named int, lengths []uint32, keys []byte) (rest []byte, err error) {
 	l.keys, l.groups, l.order = l.keys[:0], l.groups[:0], l.order[:0]
 	for _, n := range lengths {
@@ -94,7 +94,7 @@ func (l *lookup) read(s *State) (err error) {
 	l.rows = append(l.rows[:0], make([]row, len(l.keys))...)
 	n, slowBefore, iterate := 1, s.slowReads.Load(), len(l.keys) >= iterateKeys && l.isLarge(s)
 	if iterate {
-		slices.Reverse(l.order) // Pebble takes ascending seeks for a scan, and reads ahead
+		slices.Reverse(l.order) // Pebble mistakes ascending seeks for a scan, and reads ahead
 	}
 	if l.parallel {
 		n = min(len(l.keys), maxWorkers)
@@ -124,20 +124,19 @@ func (l *lookup) read(s *State) (err error) {
 	return err
 }
 
-// worker looks some keys of a batch up.
+// `worker` looks up a subset of a batch's keys.
 type worker struct {
 	key    []byte // of the tree
 	values []byte
-	// The iterator is open on this tree, or is nil.
+	// `tree` is the tree on which the iterator is open, if there is an iterator.
 	tree *tree
 	it   *pebble.Iterator
 }
 
-// read fills the rows of sorted keys.
+// `read` looks up sorted keys and fills in their rows.
 //
-// Get asks the newest memtable or table first and stops where it finds the key, which
-// is best while most are in memtables. An iterator asks all levels, but continues in the
-// tables that it has open, which is best for many keys in many tables.
+// Get checks the newest memtable or table first and stops as soon as it finds the key, which is best while most keys are in
+// memtables. An iterator checks all levels but reuses the tables that it has open, which is best for many keys in many tables.
 func (w *worker) read(l *lookup, spans layout, keys order, iterate bool) (err error) {
 	w.values = w.values[:0]
 	for i := 0; i < len(keys) && err == nil; i++ {
@@ -193,7 +192,7 @@ func (w *worker) get(l *lookup, t *tree, r *row) error {
 	return errors.Join(w.take(l, r, v), closer.Close())
 }
 
-// take copies what is stored for a key into its row, unless it has expired.
+// `take` copies a key's stored value into its row, unless the value has expired.
 func (w *worker) take(l *lookup, r *row, v []byte) error {
 	value, ok, err := stored(v)
 	if ok && l.st.TTLMs > 0 && l.nowMs != 0 {
@@ -223,7 +222,7 @@ func (l *lookup) isLarge(s *State) bool {
 	return l.large
 }
 
-// emit appends the rows in the caller's order. The result more is false once there was no room.
+// `emit` appends the rows to dst in the caller's order. `more` is false once dst is full.
 func (l *lookup) emit(dst *keyedstate.Values, from int) (more bool) {
 	for _, r := range l.rows {
 		var value []byte

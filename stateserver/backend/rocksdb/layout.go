@@ -10,13 +10,14 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// position is a place among the keys of one state: a key of a tree without the state's number. nil is before all keys.
+// `position` is a point in the key space of one state. It is a tree key without the state's number. A nil position comes before all
+// keys.
 type position []byte
 
 // groupStart returns the first position of a key group.
 func groupStart(group uint32) position { return binary.BigEndian.AppendUint16(nil, uint16(group)) }
 
-// after reports whether p is greater than a key.
+// `after` reports whether p is greater than the given key.
 func (p position) after(group uint32, key []byte) bool {
 	if own := uint32(binary.BigEndian.Uint16(p)); own != group {
 		return own > group
@@ -46,14 +47,14 @@ func (x span) clip(from, to position) (span, bool) {
 	return x, bytes.Compare(x.from, x.to) < 0
 }
 
-// bounds returns the keys of a span in its tree.
+// `bounds` returns iterator options that cover the span's keys in its tree.
 func (x span) bounds(state int) *pebble.IterOptions {
 	number := x.tree.numbers[state]
 	return &pebble.IterOptions{LowerBound: x.from.keyIn(number), UpperBound: x.to.keyIn(number)}
 }
 
-// layout has the spans of each state, by index in the configuration. They are sorted and cover the key groups of the subtask. A layout is never
-// changed, so background work may keep one.
+// `layout` holds the spans of each state, indexed as in the configuration. The spans are sorted and cover the key groups of the
+// subtask. A layout is never changed, so background work may keep one.
 type layout [][]span
 
 // treeOf returns the tree that owns a key.
@@ -65,7 +66,7 @@ func (l layout) treeOf(state int, group uint32, key []byte) *tree {
 	return spans[sort.Search(len(spans)-1, func(i int) bool { return spans[i].to.after(group, key) })].tree
 }
 
-// moved returns the layout in which another tree owns the i-th span of a state up to a position.
+// `moved` returns a new layout in which the tree `to` owns the state's i-th span up to the position upTo.
 func (l layout) moved(state, i int, upTo position, to *tree) layout {
 	x := l[state][i]
 	var spans []span
@@ -89,14 +90,14 @@ type cursor struct {
 	it    *pebble.Iterator
 	err   error
 
-	// The current entry is valid until the next step. The field found is false if the operations on the key have left nothing.
+	// The current entry is valid until the next step. The field `found` is false if the operations on the key have left nothing.
 	tree  *tree
 	key   []byte // of the tree
 	value []byte
 	found bool
 }
 
-// The method from returns a cursor before the first key of a state that is not below a position.
+// `from` returns a cursor that is positioned just before the state's first key at or after the given position.
 func (l layout) from(state int, at position) *cursor {
 	c := &cursor{state: state}
 	for _, x := range l[state] {
@@ -107,7 +108,7 @@ func (l layout) from(state int, at position) *cursor {
 	return c
 }
 
-// next moves to the next key. It returns false at the end, or after an error, which close returns.
+// `next` moves to the next key. It returns false at the end or on an error. Call `close` to get the error.
 func (c *cursor) next() bool {
 	for valid := c.it != nil && c.it.Next(); !valid; valid = c.it.First() {
 		if c.close() != nil || len(c.rest) == 0 {

@@ -7,22 +7,22 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// lengths has an upper bound for the length of every list and map, so that most of them can grow without
-// being read. Keys fall into slots by their hash, and a slot has one bound for all its keys. The bounds only
-// rise with the operations; a survey of the tree brings them down again.
+// `lengths` holds an upper bound for the length of every list and map, so that most of them can grow without being read. Keys fall
+// into slots by their hash, and a slot has one bound for all its keys. Operations only raise the bounds; a survey of the tree
+// brings them down again.
 type lengths struct {
-	// bounds has the bound of each slot in bytes; nil means that all are 0.
+	// `bounds` holds each slot's bound in bytes. Nil means that all bounds are 0.
 	bounds []uint32
-	// unknown is set while the bounds are invalid, because the tree was restored or loaded.
+	// `unknown` is set while the bounds are invalid, because the tree was restored or loaded.
 	unknown bool
-	// readsLeft is how many more keys are read because of their bounds before the next survey begins.
+	// readsLeft is the number of reads that high bounds may still force before the next survey begins.
 	readsLeft int64
 	survey    *survey // nil if none is running
 }
 
-// survey finds the longest list or map of each slot, in the background.
+// `survey` is a background scan that finds the longest list or map in each slot.
 type survey struct {
-	// grown is how much the keys of each slot may have grown since the survey began.
+	// `grown` holds, for each slot, how much its values may have grown since the survey began.
 	grown  []uint32
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the fields below are set
@@ -35,13 +35,13 @@ type survey struct {
 const (
 	// leastReads is the least number of reads between two surveys.
 	leastReads = 1 << 15
-	// A read takes about as long as a survey needs for this many entries, or for this many bytes. So
-	// surveys of a large state are rare enough to cost less than the reads that ask for them.
+	// A read takes about as long as a survey needs for this many entries, or for this many bytes. So surveys of a large state are
+	// rare enough to cost less than the reads that trigger them.
 	entriesPerRead, bytesPerRead = 8, 4 << 10
 )
 
-// grow notes what a PUT, APPEND or MAP_PUT may do to a length, and reports whether the result is
-// certainly within the limit.
+// `grow` records how a PUT, APPEND or MAP_PUT may change a value's length. It reports whether the result is certain to be within
+// the limit.
 func (l *lengths) grow(slot uint64, p *pending, limit int64) bool {
 	if l.bounds == nil {
 		l.bounds = make([]uint32, slots)
@@ -66,8 +66,8 @@ func (l *lengths) grow(slot uint64, p *pending, limit int64) bool {
 	return fits
 }
 
-// mayGrow returns the most that an operand can add to a stored value. With a TTL, each element or entry, which takes at least 4
-// bytes, gains a timestamp of 8 bytes.
+// mayGrow returns the maximum number of bytes that an operand can add to a stored value. With a TTL, each element or entry, which
+// takes at least 4 bytes, gains a timestamp of 8 bytes.
 func mayGrow(st *keyedstate.StateConfig, operand []byte) int64 {
 	if st.TTLMs > 0 {
 		return 3 * int64(len(operand))
@@ -75,7 +75,7 @@ func mayGrow(st *keyedstate.StateConfig, operand []byte) int64 {
 	return int64(len(operand))
 }
 
-// tendLengths takes the result of a survey that has ended, or begins a survey that is due. It runs between batches.
+// tendLengths applies the result of a finished survey, or begins a survey that is due. It runs between batches.
 func (s *State) tendLengths() error {
 	l := &s.unseen.lengths
 	if l.survey == nil {
@@ -92,7 +92,7 @@ func (s *State) tendLengths() error {
 	v := l.survey
 	l.survey = nil
 	if errors.Is(v.err, errObsolete) {
-		return nil // the next batch begins another one
+		return nil // the next batch begins another survey
 	}
 	if v.err != nil {
 		return v.err

@@ -6,15 +6,15 @@ import (
 	"sync/atomic"
 )
 
-// life is what the trees and files of one state have in common.
+// `life` holds the context and failure status that the trees and files of one state share.
 type life struct {
 	// ctx ends when the state is about to be closed.
 	ctx  context.Context
 	stop context.CancelFunc
 	log  *slog.Logger
-	// waits is set if reads wait for an unreachable storage instead of failing.
+	// `waits` is set if reads wait for an unreachable storage instead of failing.
 	waits atomic.Bool
-	// warned is the minute of the last warning about that.
+	// `warned` is the minute in which the last warning about an unreachable storage was logged.
 	warned atomic.Int64
 	// slowReads counts the random reads of tables that had to wait.
 	slowReads atomic.Int64

@@ -44,7 +44,7 @@ type loader struct {
 	dir   string
 	w     *sstable.Writer
 	bytes int
-	// tree and state identify the tree and the state of the table that w writes.
+	// `tree` and `state` identify the tree and the state of the table that w writes.
 	tree  *tree
 	state int
 	paths map[*tree][]string

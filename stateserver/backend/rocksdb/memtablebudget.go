@@ -1,11 +1,11 @@
 package rocksdb
 
-// The type room keeps the memtable from filling up while a cut is being taken, because a full memtable is flushed and would become
+// The type `room` keeps the memtable from filling up while a cut is being taken, because a full memtable is flushed and would become
 // part of the cut.
 type room struct {
 	most uint64 // bytes of the largest memtable
 
-	// The field size is the minimum capacity of the memtable. Pebble starts with firstMemTable, and doubles the capacity each time
+	// The field `size` is the minimum capacity of the memtable. Pebble starts with firstMemTable, and doubles the capacity each time
 	// a memtable fills up, until it reaches the maximum. So once that many more bytes have been written, the capacity has certainly
 	// doubled.
 	size, toSize uint64
@@ -15,7 +15,7 @@ type room struct {
 
 const (
 	firstMemTable = 256 << 10
-	// emptyMemTable is more than what an empty memtable takes.
+	// emptyMemTable is an upper bound on the size of an empty memtable.
 	emptyMemTable = 32 << 10
 
 	// An entry in a memtable is a skip list node: 24 bytes, 8 for each level, the key, 8 bytes of sequence number, the value, and
@@ -29,13 +29,13 @@ func newRoom(most uint64) room {
 	return room{most: most, size: min(most, firstMemTable)}
 }
 
-// fits reports whether a batch of the given size in bytes is certain not to fill the memtable.
+// `fits` reports whether a batch of the given size in bytes is certain not to fill the memtable.
 func (r *room) fits(bytes, ops uint64) bool {
 	need := emptyMemTable + bytes + ops*entryRoom
 	return r.sinceCut+need <= r.size && need < r.most/2
 }
 
-// took notes a batch that was written.
+// `took` records a batch that was written.
 func (r *room) took(bytes, ops uint64) {
 	r.sinceCut += bytes + ops*entryTakes
 	r.toSize += bytes

@@ -35,10 +35,10 @@ func newMerger(cfg *keyedstate.SpaceConfig) *pebble.Merger {
 // merge collects the operands of one key. Pebble passes them either newest first or oldest first.
 type merge struct {
 	st *keyedstate.StateConfig
-	// base is the stored value that precedes the operations, if one was found.
+	// `base` is the stored value that precedes the operations, if one was found.
 	base  []byte
 	found bool // the base is a value
-	met   bool // there is no need to know what is older
+	met   bool // set once older operands no longer matter
 	// ops holds the operations in the order of arrival. Adjacent ones are folded where possible.
 	ops   []operand
 	newer bool // from the oldest on
@@ -78,7 +78,7 @@ func (m *merge) MergeNewer(v []byte) error {
 		slices.Reverse(m.ops) // reverse the operations of the first operand
 	}
 	if v[0] != tagOps {
-		m.ops, m.met = m.ops[:0], false // a value replaces what is older
+		m.ops, m.met = m.ops[:0], false // a full value supersedes all older operations
 		return m.setBase(v)
 	}
 	for v = v[1:]; len(v) > 0; {
@@ -101,7 +101,7 @@ func (m *merge) setBase(v []byte) error {
 	return nil
 }
 
-// add adds one operation, whose value is only borrowed. It folds the operation into the previous one if possible.
+// `add` adds one operation, without retaining its value. It folds the operation into the previous one if possible.
 func (m *merge) add(o *operand) {
 	if n := len(m.ops); n > 0 && m.fold(&m.ops[n-1], o) {
 		return
@@ -114,7 +114,7 @@ func (m *merge) add(o *operand) {
 // fold merges the last operation and o into one, if their kind allows it.
 func (m *merge) fold(last, o *operand) bool {
 	if last.timed || o.timed || o.op == keyedstate.OpAppend {
-		return false // lists are put together at the end, once
+		return false // lists are concatenated once, at the end
 	}
 	first, second := last, o
 	if !m.newer {

@@ -14,14 +14,14 @@ import (
 // Format is the format name in the handles that this backend writes.
 const Format = "rocksdb"
 
-// metaName is the part of a snapshot that has everything but its tables.
+// metaName is the name of the snapshot part that holds everything except the tables.
 const metaName = "META"
 
 // The versions of metaName. A snapshot gets the lowest one that can describe it, so that nodes of an earlier release can read it.
 const (
-	// oneTree has a single tree, which stores the states under their own numbers.
+	// oneTree is the version with a single tree, which stores the states under their own numbers.
 	oneTree = 1
-	// severalTrees has a layout.
+	// severalTrees is the version with multiple trees and a layout.
 	severalTrees = 2
 )
 
@@ -29,13 +29,13 @@ const (
 type meta struct {
 	Version int                    `json:"version"`
 	Space   keyedstate.SpaceConfig `json:"space"`
-	// Files are those of the only tree in version 1; Trees and Spans replace them in version 2.
+	// Files holds the files of the only tree in version 1. In version 2, Trees and Spans replace it.
 	Files map[string][]byte `json:"files,omitempty"`
 	Trees []treeMeta        `json:"trees,omitempty"`
-	// Spans is the layout, by index in Space.States.
+	// Spans is the layout, indexed like Space.States.
 	Spans [][]spanMeta `json:"spans,omitempty"`
-	// Tallies is indexed by the name of the part, and WithoutRows by the numbers of the states. They save reads after a restore.
-	// Both may be incomplete.
+	// Tallies is indexed by part name, and WithoutRows by state number. Both avoid reads after a restore, and both may be
+	// incomplete.
 	Tallies     map[string]tallies `json:"tallies,omitempty"`
 	WithoutRows []uint32           `json:"without_rows,omitempty"`
 }
@@ -60,7 +60,7 @@ func stateNumbers(cfg *keyedstate.SpaceConfig) (numbers []uint32) {
 	return numbers
 }
 
-// marshal returns the stored form of a meta that has Trees and Spans.
+// `marshal` returns the stored form of m, whose Trees and Spans must be set.
 func (m meta) marshal() ([]byte, error) {
 	m.Version = severalTrees
 	if t := m.Trees[0]; len(m.Trees) == 1 && t.ID == 0 && slices.Equal(t.Numbers, stateNumbers(&m.Space)) {
@@ -69,7 +69,7 @@ func (m meta) marshal() ([]byte, error) {
 	return json.Marshal(m)
 }
 
-// parseMeta returns a meta that has Trees and Spans, whatever its version.
+// parseMeta parses any version of the stored form. The result always has Trees and Spans set.
 func parseMeta(content []byte) (*meta, error) {
 	m := &meta{}
 	err := json.Unmarshal(content, m)

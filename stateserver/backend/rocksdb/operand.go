@@ -19,7 +19,7 @@ const (
 	tagOps    byte = 1
 	tagAbsent byte = 2
 
-	// timedOp is set in the op of a state with a TTL, whose operations carry a timestamp.
+	// timedOp is a flag in the op byte. It is set for states with a TTL, whose operations carry a timestamp.
 	timedOp byte = 0x80
 )
 
@@ -33,7 +33,7 @@ type operand struct {
 	value []byte
 }
 
-// timed reports whether operations on a state carry their time.
+// `timed` reports whether operations on a state carry a timestamp.
 func timed(st *keyedstate.StateConfig) bool { return st.TTLMs > 0 }
 
 // operandSize returns the length of one operation as a merge operand.
@@ -53,13 +53,13 @@ func uvarintSize(n int) int {
 	return size
 }
 
-// putOperand writes a merge operand of one operation; dst has operandSize.
+// putOperand encodes one operation as a merge operand. dst must be operandSize bytes long.
 func putOperand(dst []byte, st *keyedstate.StateConfig, op keyedstate.Op, value []byte, nowMs int64) {
 	o := operand{op: op, timed: timed(st), nowMs: nowMs, value: value}
 	o.append(append(dst[:0], tagOps))
 }
 
-// append appends an operation.
+// `append` appends the encoded operation to dst.
 func (o *operand) append(dst []byte) []byte {
 	if o.timed {
 		dst = append(dst, o.op|timedOp)
@@ -71,8 +71,7 @@ func (o *operand) append(dst []byte) []byte {
 	return append(dst, o.value...)
 }
 
-// nextOperand takes the first operation off a list that is not empty. The value
-// is a part of the list.
+// nextOperand removes the first operation from a non-empty list. The operation's value aliases the list.
 func nextOperand(list []byte) (o operand, rest []byte, err error) {
 	o.op, rest = list[0], list[1:]
 	if o.op&timedOp != 0 {
@@ -90,7 +89,7 @@ func nextOperand(list []byte) (o operand, rest []byte, err error) {
 	return o, rest, nil
 }
 
-// stored strips the tag from the result of a read. ok is false if the key is absent.
+// `stored` strips the tag from the result of a read. ok is false if the key is absent.
 func stored(v []byte) (value []byte, ok bool, err error) {
 	switch {
 	case len(v) > 0 && v[0] == tagValue:

@@ -40,7 +40,7 @@ func (t *tree) options() *pebble.Options {
 		Logger:                      &logger{log: t.fs.log, fail: t.fail},
 		EventListener:               t.events(),
 	}
-	o.Experimental.ReadSamplingMultiplier = -1 // reads cause no compactions, whose tables would have to be uploaded
+	o.Experimental.ReadSamplingMultiplier = -1 // reads must not trigger compactions, whose tables would have to be uploaded
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
@@ -54,11 +54,11 @@ func readerOptions(tree *pebble.Options) sstable.ReaderOptions {
 	return o.MakeReaderOptions()
 }
 
-// errWrongBytes means that a copy of a table, or a range of it from elsewhere, was damaged. Another copy may be intact.
+// errWrongBytes means that a copy of a table, or a byte range that was read remotely, was damaged. Another copy may be intact.
 var errWrongBytes = errors.New("wrong bytes were read from a table")
 
-// events turns Pebble's background errors into the loss of the state. Pebble would otherwise retry a failed flush forever, while
-// writers wait for it.
+// `events` returns a listener that marks the state as lost on any Pebble background error. Pebble would otherwise retry a failed
+// flush forever, while writers wait for it.
 func (t *tree) events() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: func(err error) {

@@ -18,9 +18,9 @@ type overlay struct {
 	key   []byte
 }
 
-// held is the current value of a key in the overlay.
+// `held` is the current value of a key in the overlay.
 type held struct {
-	// tree stores the key under the given number of its state.
+	// `tree` is the tree that stores the key, and `number` is the state's number in that tree.
 	tree   *tree
 	number uint32
 	read   bool
@@ -28,7 +28,7 @@ type held struct {
 	found  bool
 }
 
-// want adds the key of an operation to the overlay.
+// `want` adds the key of an operation to the overlay.
 func (o *overlay) want(p *pending) {
 	o.key = appendKey(o.key[:0], p.st.ID, p.group, p.key)
 	if o.keys[string(o.key)] == nil {
@@ -45,8 +45,8 @@ func (o *overlay) find(p *pending) *held {
 	return o.keys[string(o.key)]
 }
 
-// apply applies an operation to its key, which the method find has just returned. It returns by how much the state grows. A refusal
-// says that the value would be too large.
+// `apply` applies an operation to the key that `find` has just returned. It returns the number of bytes by which the state grows.
+// It refuses the operation if the value would be too large.
 func (o *overlay) apply(p *pending, h *held) (grown int64, err error) {
 	if !h.read {
 		if err := o.read(h); err != nil {
@@ -65,7 +65,7 @@ func (o *overlay) apply(p *pending, h *held) (grown int64, err error) {
 	return h.bytes(len(p.key)) - before, nil
 }
 
-// bytes returns how much the key adds to the size of its state.
+// `bytes` returns the number of bytes that the key contributes to the size of its state.
 func (h *held) bytes(key int) int64 {
 	if !h.found {
 		return 0
@@ -73,7 +73,7 @@ func (h *held) bytes(key int) int64 {
 	return int64(key + len(h.value))
 }
 
-// read reads the key that the method find looked up.
+// `read` loads the stored value of the key that `find` looked up.
 func (o *overlay) read(h *held) error {
 	h.read = true
 	binary.BigEndian.PutUint32(o.key, h.number)

@@ -39,7 +39,7 @@ func (b *Backend) view(ctx context.Context, spec backend.Spec, files backend.Fil
 	return s, nil
 }
 
-// ReadSnapshot implements backend.Backend. Large tables are read where they are, so it needs no room on the disk.
+// ReadSnapshot implements backend.Backend. Large tables are read remotely, so no local disk space is needed.
 func (b *Backend) ReadSnapshot(ctx context.Context, spec backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle) (backend.Entries, error) {
 	spec.Lifetime = ctx
 	s, err := b.view(ctx, spec, files, handles, b.eagerBytes)
@@ -49,7 +49,7 @@ func (b *Backend) ReadSnapshot(ctx context.Context, spec backend.Spec, files bac
 	return &entries{s: s, at: &cursor{state: -1}}, nil
 }
 
-// entries walks through a view, state by state.
+// `entries` iterates over a view, one state at a time.
 type entries struct {
 	s  *State
 	at *cursor

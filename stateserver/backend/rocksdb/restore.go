@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// Restore implements backend.State. It follows rule F2, so the argument files stays in use after the call.
+// Restore implements backend.State. It follows rule F2, so the argument `files` stays in use after the call.
 func (s *State) Restore(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle) error {
 	d, err := readDonor(ctx, files, handles)
 	if err == nil {
@@ -59,8 +59,7 @@ func (s *State) restoreError(err error) error {
 	return fmt.Errorf("restore state %s: %w", s.name, s.err())
 }
 
-// start replaces the trees of the state by those of the donors, or by one empty tree. It first downloads as many bytes as the
-// parameter eager allows.
+// `start` replaces the state's trees with the donors' trees, or with one empty tree. It first downloads up to `eager` bytes.
 func (s *State) start(ctx context.Context, files backend.Files, donors []*donor, eager int64) error {
 	s.shape.Lock()
 	defer s.shape.Unlock()
@@ -102,8 +101,8 @@ func (s *State) start(ctx context.Context, files backend.Files, donors []*donor,
 	return cmp.Or(ctx.Err(), s.err())
 }
 
-// takeTree adds a tree of a donor and its spans, if it owns keys of this state. It notes the other keys that the tree may hold in
-// the list foreign.
+// takeTree adds a donor's tree and its spans, if the tree owns any keys of this state. It records in `foreign` the other key ranges
+// that the tree may hold.
 func (s *State) takeTree(ctx context.Context, files backend.Files, d *donor, m treeMeta, foreign map[*tree][]pebble.KeyRange) error {
 	taken := map[int][]span{}
 	var others []pebble.KeyRange
@@ -141,8 +140,8 @@ func (s *State) takeTree(ctx context.Context, files backend.Files, d *donor, m t
 	return t.nameFiles(ctx, files, d, m)
 }
 
-// number gives every state a number in a donor's tree: its old one, or one that the tree has not used. The merge operator also
-// keeps the dropped states, since a compaction may encounter them before they are excised.
+// `number` assigns each state a number in a donor's tree: either the state's old number or one that the tree has not used. The
+// merge operator still knows the dropped states, since a compaction may encounter them before they are excised.
 func (t *tree) number(cfg *keyedstate.SpaceConfig, d *donor, m treeMeta) {
 	used, kept := map[uint32]keyedstate.StateConfig{}, map[int]uint32{}
 	for old, st := range d.Space.States {
@@ -198,7 +197,7 @@ func (t *tree) nameFiles(ctx context.Context, files backend.Files, d *donor, m t
 	return nil
 }
 
-// completeLayout sorts the spans, and gives the keys that no donor had to a neighbouring span or to the first tree.
+// completeLayout sorts the spans, and assigns the key ranges that no donor covered to a neighbouring span or to the first tree.
 func (s *State) completeLayout() error {
 	if len(s.trees) == 0 {
 		t, err := s.addTree()
@@ -225,7 +224,8 @@ func (s *State) completeLayout() error {
 	return nil
 }
 
-// fetchFirst downloads the smallest tables up to a total size, and the tables from which wrong bytes were read before.
+// fetchFirst downloads the smallest tables, up to `budget` bytes in total. It also downloads the tables from which corrupt bytes
+// were read earlier.
 func (s *State) fetchFirst(ctx context.Context, budget int64) error {
 	var tables []*table
 	for _, t := range s.trees {
@@ -249,7 +249,8 @@ func (s *State) fetchFirst(ctx context.Context, budget int64) error {
 	return g.Wait()
 }
 
-// startTree opens a tree. For a working state it then excises the foreign keys, and has the remaining tables downloaded.
+// startTree opens a tree. For a working state it then excises the foreign keys, and requests a background download of the remaining
+// tables.
 func (s *State) startTree(t *tree, foreign []pebble.KeyRange) error {
 	err := s.openTree(t)
 	if err != nil && t.restored {

@@ -37,7 +37,7 @@ func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 	return page, next, done, nil
 }
 
-// scanPage fills a page. The result done reports that nothing follows the page.
+// scanPage fills a page. The result `done` reports that nothing follows the page.
 func (s *State) scanPage(page *keyedstate.Page, state int, after keyedstate.Cursor, limit, maxBytes int) (done bool, err error) {
 	from := groupStart(after.KeyGroup)
 	if after.AfterKey {

@@ -7,12 +7,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// amount is a number of entries and the bytes of their keys and values.
+// `amount` holds a number of entries and the total size of their keys and values.
 type amount struct{ entries, bytes int64 }
 
 func (a amount) plus(b amount) amount { return amount{a.entries + b.entries, a.bytes + b.bytes} }
 
-// reaches reports whether either number has reached that of a limit.
+// `reaches` reports whether the entry count or the byte count has reached the given limit.
 func (a amount) reaches(limit amount) bool {
 	return a.entries >= limit.entries || a.bytes >= limit.bytes
 }
@@ -20,13 +20,14 @@ func (a amount) reaches(limit amount) bool {
 var (
 	// sampleLimit is how much of a state is read to measure it, including old versions of entries.
 	sampleLimit = amount{entries: 1 << 14, bytes: 8 << 20}
-	// leastSample is how much of the sample must consist of whole key groups for it to represent the other groups.
+	// leastSample is the minimum part of a sample that must come from complete key groups. A smaller part does not represent the
+	// other groups.
 	leastSample = amount{entries: sampleLimit.entries / 4, bytes: sampleLimit.bytes / 4}
 	noLimit     = amount{entries: math.MaxInt64, bytes: math.MaxInt64}
 )
 
-// Bytes implements backend.State. A small state is counted. A large one is estimated from its tables,
-// so what is still in the memtable is missing.
+// Bytes implements backend.State. A small state is counted. A large one is estimated from its tables, so the estimate omits data
+// that is still in the memtable.
 func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil {
@@ -48,7 +49,8 @@ func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
 	return size.bytes, size.entries, err
 }
 
-// count counts a state, including the memtables. The result ended is false if it has stopped because a span has reached the limit.
+// `count` counts the live entries and bytes of a state, including the memtables. `ended` is false if counting stopped early because
+// a span reached the limit.
 func (l layout) count(state int, limit amount) (live amount, ended bool, err error) {
 	for _, x := range l[state] {
 		w, err := walk(x.tree.db, x.bounds(state), limit)
@@ -79,7 +81,7 @@ func (l layout) measureTables(state int) (sum amount, err error) {
 	return sum, nil
 }
 
-// walkTables walks a sample of what the tables have in a span.
+// walkTables scans a sample of the tables' data within the span.
 func (x span) walkTables(state int) (walked, error) {
 	keys := x.bounds(state)
 	keys.OnlyReadGuaranteedDurable = true
@@ -113,8 +115,8 @@ func (x span) measureTables(state int) (amount, error) {
 	return amount{max(size.entries, w.live.entries), max(size.bytes, w.live.bytes)}, nil
 }
 
-// sampleTables returns the totals of a state's tables, and a walk through its key groups below the group end. A compaction between
-// the two would make the share of live bytes wrong, so both are then taken again.
+// sampleTables returns the totals of a state's tables, and the result of scanning the key groups below `end`. A compaction between
+// the two steps would distort the share of live bytes, so both steps are repeated in that case.
 func (x span) sampleTables(state int, end uint32) (totals tally, sample walked, err error) {
 	groups, some := x.clip(x.from, groupStart(end))
 	if totals, err = x.tree.inTables(x.tree.numbers[state]); err != nil || !some {
@@ -132,18 +134,19 @@ func (x span) sampleTables(state int, end uint32) (totals tally, sample walked, 
 	return totals, sample, err
 }
 
-// walked is what a walk has found.
+// `walked` holds the result of `walk`.
 type walked struct {
-	// The field live is the state's data in the range that was walked. The field stored is all that the tree stores for that range,
+	// The field `live` is the state's data in the range that was walked. The field `stored` is all that the tree stores for that range,
 	// including old versions and deletions.
 	live, stored amount
-	// The field ended is set if the walk has reached the end of its range. Otherwise the field group is the key group in which it
+	// The field `ended` is set if the walk has reached the end of its range. Otherwise the field `group` is the key group in which it
 	// stopped.
 	ended bool
 	group uint32
 }
 
-// walk counts a range from its start, until the stored entries that it has passed reach a limit.
+// `walk` counts the entries of a key range from its start. It stops once the stored entries that it has passed reach the given
+// limit.
 func walk(db *pebble.DB, keys *pebble.IterOptions, limit amount) (w walked, err error) {
 	it, err := db.NewIter(keys)
 	if err != nil {

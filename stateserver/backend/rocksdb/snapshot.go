@@ -40,7 +40,7 @@ func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backen
 	s.upload.Lock()
 	defer s.upload.Unlock()
 	s.early.begin(c.checkpoint, base)
-	// In this order old tables stay neighbours, which keeps acks short.
+	// This order keeps old tables adjacent, which keeps acks short.
 	slices.SortFunc(c.tables, func(a, b *table) int { return cmp.Compare(a.part, b.part) })
 	handles := make([]*holdfastv1.StateHandle, len(c.tables)+1)
 	g, ctx := errgroup.WithContext(ctx)
@@ -81,8 +81,8 @@ func (sn *snapshot) Release() {
 	}
 }
 
-// byHash returns the files of a base by their hashes. Names would not do: two attempts that were restored from one checkpoint give the same
-// name to different tables.
+// byHash returns the files of a base by their hashes. Names are not unique: two attempts that were restored from one checkpoint
+// give the same name to different tables.
 func byHash(base *backend.Base) map[string]*holdfastv1.StateHandle {
 	if base == nil {
 		return nil
@@ -126,12 +126,12 @@ func (s *State) writeTable(ctx context.Context, files backend.Files, t *table, i
 	return s.uploadTable(ctx, files, t, t.part, incremental)
 }
 
-// handle returns a new handle by which a snapshot names a file of the table.
+// `handle` returns a new handle with which a snapshot refers to one of the table's files.
 func (t *table) handle(file *holdfastv1.StateHandle, shared bool) *holdfastv1.StateHandle {
 	return &holdfastv1.StateHandle{Name: t.part, Format: Format, File: file.File, Size: file.Size, Sha256: file.Sha256, Shared: shared}
 }
 
-// uploadTable writes a table to the storage. The caller holds its lock.
+// uploadTable writes a table to the storage. The caller holds the table's lock.
 func (s *State) uploadTable(ctx context.Context, files backend.Files, t *table, name string, shared bool) (*holdfastv1.StateHandle, error) {
 	f := t.open(&s.life, vfs.SequentialReadsOption)
 	defer f.Close()
@@ -160,7 +160,7 @@ func (s *State) uploadTable(ctx context.Context, files backend.Files, t *table, 
 	case t.file == nil:
 	case t.durable == nil:
 		t.file.StoredAs(sourcesOf(files), t.uploaded)
-	default: // which of the two files stays depends on whether this checkpoint completes
+	default: // which of the two files is kept depends on whether this checkpoint completes
 		t.file.StoredAs(sourcesOf(files), t.durable, t.uploaded)
 	}
 	return h, nil

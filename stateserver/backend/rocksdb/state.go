@@ -17,7 +17,7 @@ type State struct {
 	b    *Backend
 	cfg  keyedstate.SpaceConfig
 	name string
-	// dir belongs to this state alone. A view has it in memory.
+	// `dir` is this state's private directory. For a view, the directory is in memory.
 	dir      string
 	fs       vfs.FS
 	readOnly bool
@@ -25,12 +25,12 @@ type State struct {
 	takeDisk func(n int) error
 	yield    func()
 
-	// The owner changes the trees and the layout while it holds the lock shape. Bytes takes that lock from other goroutines.
+	// The owner changes the trees and the layout while it holds the lock `shape`. Bytes takes that lock from other goroutines.
 	shape    sync.RWMutex
 	trees    []*tree
 	layout   layout
 	memTable uint64 // bytes, of the largest
-	// mayHaveRows says of each state whether it may have lists or maps that are kept by entry.
+	// mayHaveRows records, for each state, whether it may contain lists or maps that are stored entry by entry.
 	mayHaveRows []bool
 
 	// Scratch memory of Apply and Get.
@@ -38,7 +38,7 @@ type State struct {
 	key     []byte // scratch memory
 	value   []byte // scratch memory
 	lookup  lookup
-	ops     []pending // scratch memory, of one section
+	ops     []pending // scratch memory for one section
 	order   order
 	unseen  unseen
 	sweeper sweeper
@@ -47,12 +47,12 @@ type State struct {
 	sizes   []size // by index in cfg.States
 	next    []size // scratch memory
 
-	taking *capture   // the newest cut, nil once it is taken
+	taking *capture   // the newest cut, or nil once it has been captured
 	upload sync.Mutex // held while a snapshot is written
 	early  earlyUploads
 }
 
-// configure prepares what depends on the named states.
+// `configure` initializes the fields that depend on the named states.
 func (s *State) configure(cfg keyedstate.SpaceConfig) {
 	s.cfg, s.sizes, s.mayHaveRows = cfg, make([]size, len(cfg.States)), make([]bool, len(cfg.States))
 	for i, st := range cfg.States {
@@ -63,10 +63,11 @@ func (s *State) configure(cfg keyedstate.SpaceConfig) {
 	}
 }
 
-// HasNoRows reports that the state at an index certainly has no list or map that is kept by entry. It saves package byentry a search.
+// HasNoRows reports whether the state at the given index is known to contain no list or map that is stored entry by entry. This
+// saves package byentry a search.
 func (s *State) HasNoRows(state int) bool { return !s.mayHaveRows[state] }
 
-// do calls f on the trees. An error from f or from background work marks the state as lost, unless it is a refusal.
+// `do` calls f on the trees. An error from f or from background work marks the state as lost, unless it is a refusal.
 func (s *State) do(what string, f func() error) error {
 	if err := s.alive(); err != nil {
 		return err
@@ -81,7 +82,7 @@ func (s *State) do(what string, f func() error) error {
 	return s.alive()
 }
 
-// changed forgets what is known about the contents, because the tables were replaced.
+// `changed` discards cached knowledge about the state's contents after the tables have been replaced.
 func (s *State) changed() {
 	for i := range s.sizes {
 		s.sizes[i] = size{unknown: true}
@@ -89,7 +90,7 @@ func (s *State) changed() {
 	s.unseen.lengths.forget()
 }
 
-// alive returns nil, or the reason why the state is lost.
+// `alive` returns the reason why the state is lost, or nil if it is not lost.
 func (s *State) alive() error {
 	if err := s.err(); err != nil {
 		return fmt.Errorf("state %s is lost: %w", s.name, err)
@@ -116,7 +117,7 @@ func (s *State) Close() error {
 	s.fail(errClosed)
 	s.stop()
 	s.settle()
-	s.upload.Lock() // a snapshot may still be read
+	s.upload.Lock() // a snapshot may still be reading the tables
 	defer s.upload.Unlock()
 	s.early.close()
 	s.shape.Lock()
@@ -128,7 +129,7 @@ func (s *State) Close() error {
 	return nil
 }
 
-// removeTrees closes the trees and removes their files. The caller holds the lock shape.
+// removeTrees closes the trees and removes their files. The caller holds the lock `shape`.
 func (s *State) removeTrees() error {
 	s.unseen.lengths.forget()
 	s.sweeper.compactions.Wait()

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// sweeper repeatedly walks through the states with a TTL, and removes expired entries. Each batch advances the walk, and the clock
-// does so while batches are rare.
+// sweeper repeatedly walks through the states with a TTL, and removes expired entries. Each batch advances the walk, and a timer
+// advances it while batches are rare.
 type sweeper struct {
-	states []int    // indexes in cfg.States of those with a TTL
+	states []int    // indexes in cfg.States of the states with a TTL
 	state  int      // index in states
 	at     position // the next key of that state
 
-	// dueMs is when the clock drives the walk again. busy is set if a batch has come since the clock's last step.
+	// dueMs is the time of the next timer-driven step. `busy` is set if a batch has arrived since the last such step.
 	dueMs int64
 	busy  bool
-	// The fields seen and freed count the bytes that this round has examined and removed in the current state.
+	// `seen` and `freed` count the bytes that this round has examined and removed in the current state.
 	seen, freed int64
 
 	compacting  atomic.Bool
@@ -28,11 +28,11 @@ const (
 	// sweepPerBatch and sweepPerOp are how many entries the walk examines for each batch and for each of its operations.
 	sweepPerBatch = 64
 	sweepPerOp    = 1
-	// sweepSlice is how many entries any other step looks at.
+	// sweepSlice is the number of entries examined by a step that no batch triggered.
 	sweepSlice = 1 << 12
 	// longestRest bounds the time between two rounds.
 	longestRest = 6 * time.Hour
-	// compactBytes is the least that a round must free in an idle state to have it compacted.
+	// compactBytes is the minimum number of bytes that a round must free in an idle state to trigger a compaction.
 	compactBytes = 1 << 20
 )
 
@@ -45,7 +45,8 @@ func (s *State) sweepAfter(ops int, nowMs int64) error {
 	return s.sweep(sweepPerBatch+sweepPerOp*ops, nowMs)
 }
 
-// sweepByClock continues the walk if a round is due, and reports whether the state is idle and the round unfinished. No cut may be open.
+// sweepByClock continues the walk if a round is due, and reports whether the state is idle and the round unfinished. It must not be
+// called while a cut is open.
 func (s *State) sweepByClock(nowMs int64) (more bool) {
 	w := &s.sweeper
 	if w.dueMs == 0 {
@@ -56,7 +57,7 @@ func (s *State) sweepByClock(nowMs int64) (more bool) {
 	return more
 }
 
-// rest makes the next round due after a quarter of the shortest TTL.
+// `rest` schedules the next round to start after a quarter of the shortest TTL.
 func (s *State) rest(nowMs int64) {
 	pause := longestRest.Milliseconds()
 	for _, i := range s.sweeper.states {
@@ -95,7 +96,8 @@ func (s *State) compact(state int) {
 	})
 }
 
-// expire removes what has expired among at most n entries of a state. It returns where to continue, or nil at the end of the state.
+// `expire` examines at most n entries of a state and removes the expired ones. It returns the position at which to continue, or nil
+// at the end of the state.
 func (s *State) expire(state int, from position, n int, nowMs int64) (next position, err error) {
 	st := &s.cfg.States[state]
 	err = s.do("sweep", func() (err error) {

@@ -20,21 +20,21 @@ import (
 
 // table is an immutable file of a tree. Its bytes may be on this disk, on another node or in the checkpoint storage.
 type table struct {
-	// part is its name in a snapshot.
+	// `part` is the table's name in a snapshot.
 	part string
 	size int64
-	// file is nil if the table was restored from inline bytes.
+	// `file` is nil if the table was restored from inline bytes.
 	file   *filestore.File
 	inline []byte
-	// refs counts the tree, cuts, uploads and open readers.
+	// `refs` counts the references from the tree, cuts, uploads and open readers.
 	refs    atomic.Int32
 	tallies atomic.Pointer[tallies]
-	// obsolete is set once a cut lacks the table, so that its file may vanish from the storage.
+	// `obsolete` is set once a cut no longer includes the table. The table's file may then vanish from the storage.
 	obsolete atomic.Bool
 
-	// uploading is a lock for the fields below.
+	// `uploading` is a lock that guards the fields below.
 	uploading chan struct{}
-	// The field uploaded is the table's newest file in the storage, and durable is a file that stays there (rule F4). Either may be
+	// `uploaded` is the table's newest file in the storage, and `durable` is a file that will remain there (rule F4). Either may be
 	// nil.
 	uploaded, durable *holdfastv1.StateHandle
 }
@@ -60,7 +60,7 @@ const (
 	footerBytes = 32 << 10
 	// sequentialBytes is how many bytes are fetched at a time for a compaction or a long scan.
 	sequentialBytes = 2 << 20
-	// slowRead is the time above which a read has waited for a disk or a network.
+	// slowRead is the duration above which a read is assumed to have waited for a disk or a network.
 	slowRead = 100 * time.Microsecond
 	// The first and the longest pause between two tries of a read.
 	retryFirst, retryMost = 100 * time.Millisecond, 5 * time.Second
@@ -72,11 +72,11 @@ type tableFile struct {
 	t    *table
 	life *life
 	r    *filestore.Reader // nil for an inline table
-	// A sequential file has one user at a time. Its buffer has the bytes from bufferAt on.
+	// A sequential file has one user at a time. Its buffer holds the bytes that start at offset bufferAt.
 	sequential bool
 	buffer     []byte
 	bufferAt   int64
-	// prefetchFrom and prefetchTo are the range that Pebble has announced last.
+	// prefetchFrom and prefetchTo delimit the range that Pebble most recently asked to prefetch.
 	prefetchFrom, prefetchTo atomic.Int64
 }
 
@@ -135,7 +135,7 @@ func (f *tableFile) readPatiently(p []byte, offset int64) (int, error) {
 	}
 }
 
-// read fills p in one try.
+// `read` makes one attempt to fill p.
 func (f *tableFile) read(ctx context.Context, p []byte, offset int64) error {
 	if err := ctx.Err(); err != nil {
 		return err // so that Close need not wait for compactions

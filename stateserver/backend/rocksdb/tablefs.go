@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// tableFS is the file system that Pebble sees. It shows the tables of a tree as files of the tree's directory, wherever their bytes are,
-// and leaves all other files to the disk.
+// tableFS is the file system that Pebble sees. It presents a tree's tables as files in the tree's directory, wherever their bytes
+// are stored. It delegates all other files to the disk.
 type tableFS struct {
 	*disk
 	store *filestore.Store
@@ -22,15 +22,15 @@ type tableFS struct {
 	prefix string
 
 	mu sync.Mutex
-	// tables has the restored tables, and those that Pebble has written and then used, by file name.
+	// `tables` maps file names to the restored tables, and to the tables that Pebble has written and then used.
 	tables map[string]*table
-	// removed has the names of tables that have left the tree, but whose files may remain for a cut.
+	// `removed` holds, by name, the tables that have left the tree but whose files a cut may still need.
 	removed map[string]*table
-	// linked collects the tables of the Pebble checkpoint that is being taken.
+	// `linked` collects the tables of the Pebble checkpoint that is being taken.
 	linked []*table
 }
 
-// tableOf returns the file name of a path that is a table of the tree.
+// tableOf returns the file name in `path`, and reports whether the path is one of the tree's tables.
 func (d *tableFS) tableOf(path string) (name string, ok bool) {
 	name, ok = strings.CutPrefix(path, d.root)
 	return name, ok && strings.HasSuffix(name, ".sst")
@@ -57,7 +57,7 @@ func (d *tableFS) acquire(name string) (*table, error) {
 	return t, nil
 }
 
-// known returns a table without taking a reference, or nil.
+// `known` returns the table at `path` without taking a reference, or nil if there is none.
 func (d *tableFS) known(path string) *table {
 	name, _ := d.tableOf(path)
 	d.mu.Lock()
@@ -142,7 +142,7 @@ func (d *tableFS) takeLinked() []*table {
 	return linked
 }
 
-// releaseAll ends the references of the tree, which is closed.
+// releaseAll drops the tree's references to its tables. The tree must be closed.
 func (d *tableFS) releaseAll() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

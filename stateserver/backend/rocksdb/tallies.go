@@ -12,9 +12,9 @@ import (
 
 // tally counts the entries of one state in tables, including entries that have since been overwritten.
 type tally struct {
-	// Values counts values and merge operands; ValueBytes has their keys and values as they are stored.
+	// Values counts values and merge operands. ValueBytes is the stored size of their keys and values.
 	Values, ValueBytes int64
-	// Deletes counts deletions; DeleteBytes has their keys.
+	// Deletes counts deletions. DeleteBytes is the size of their keys.
 	Deletes, DeleteBytes int64
 }
 
@@ -22,13 +22,14 @@ func (t tally) plus(o tally) tally {
 	return tally{t.Values + o.Values, t.ValueBytes + o.ValueBytes, t.Deletes + o.Deletes, t.DeleteBytes + o.DeleteBytes}
 }
 
-// tallies has a tally for each state, by the number of the state.
+// `tallies` maps each state number to its tally.
 type tallies map[uint32]tally
 
-// listAgain is how often the tables are listed again because a compaction changed them while they were read.
+// listAgain is the maximum number of times that the tables are relisted because a compaction changed them while they were being
+// read.
 const listAgain = 20
 
-// inTables adds up what the tables of the tree hold of the state with a number.
+// inTables sums the tallies of the tree's tables for the state with the given number.
 func (t *tree) inTables(number uint32) (sum tally, err error) {
 	sum, err = t.addTables(number)
 	for tries := 0; errors.Is(err, fs.ErrNotExist) && tries < listAgain; tries++ {
@@ -66,7 +67,7 @@ func (t *tree) addTables(number uint32) (sum tally, err error) {
 	return sum, err
 }
 
-// share estimates how much of a state is left in an excised table, given the fraction of its file that the table covers and the
+// `share` estimates how much of a state is left in an excised table, given the fraction of its file that the table covers and the
 // range of states in it.
 func (all tallies) share(number, first, last uint32, fraction float64) tally {
 	var whole, within int64
@@ -81,8 +82,8 @@ func (all tallies) share(number, first, last uint32, fraction float64) tally {
 	return tally{of(t.Values), of(t.ValueBytes), of(t.Deletes), of(t.DeleteBytes)}
 }
 
-// talliesOf returns what a table holds. Tables never change, so each one is read once. The flag only says that the table holds no
-// state except the one with the given number.
+// talliesOf returns a table's tallies. Tables never change, so each one is read once. Set `only` if the table holds no state other
+// than the one with the given number.
 func (t *tree) talliesOf(x *table, number uint32, only bool) (tallies, error) {
 	if known := x.tallies.Load(); known != nil {
 		return *known, nil
@@ -96,12 +97,12 @@ func (t *tree) talliesOf(x *table, number uint32, only bool) (tallies, error) {
 	return all, err
 }
 
-// seqNumBytes is what Pebble adds to each key in the sizes that it records.
+// seqNumBytes is the number of bytes that Pebble adds to each key in the sizes that it records.
 const seqNumBytes = 8
 
-// readTable returns what a table holds. Pebble records the totals of every table, and they are enough if
-// the table has a single state. A table with several states is read through: Pebble shows no values to
-// property collectors, so sizes cannot be recorded by state while the table is written.
+// readTable computes a table's tallies. Pebble records the totals of every table, and they are enough if the table has a single
+// state. A table with several states is read in full: Pebble shows no values to property collectors, so sizes cannot be recorded by
+// state while the table is written.
 func (t *tree) readTable(x *table, number uint32, only bool) (out tallies, err error) {
 	f := x.open(t.fs.life)
 	f.sequential = !only

@@ -15,11 +15,11 @@ import (
 // tree is one Pebble database of a state. The state's layout says which keys it owns.
 type tree struct {
 	id int
-	// restored is set if the tree came from a snapshot.
+	// `restored` is set if the tree came from a snapshot.
 	restored bool
-	// numbers has the number under which the tree stores each state, by index in the state's configuration.
+	// `numbers` holds the number under which the tree stores each state. It is indexed like the states in the configuration.
 	numbers []uint32
-	// stored describes the states by these numbers, for the merge operator.
+	// `stored` describes the states for the merge operator, identifying them by the numbers in `numbers`.
 	stored keyedstate.SpaceConfig
 
 	fs            *tableFS
@@ -27,13 +27,13 @@ type tree struct {
 	batch         *pebble.Batch
 	room          room
 	readerOptions sstable.ReaderOptions
-	// inLastCut has the tables of the last cut, or the tables that were restored.
+	// inLastCut holds the tables of the last cut, or the tables that were restored.
 	inLastCut []*table
 	// abandoned is set if Pebble was interrupted in the middle of an operation, so that closing it would block forever.
 	abandoned atomic.Bool
 }
 
-// partPrefix returns what precedes the file names of a tree's tables in a snapshot.
+// partPrefix returns the prefix for the file names of a tree's tables in a snapshot.
 func partPrefix(tree int) string {
 	if tree == 0 {
 		return ""
@@ -82,7 +82,7 @@ func (t *tree) tableBytes() int64 {
 	return m.Total().TablesSize
 }
 
-// close closes the database. An abandoned one keeps its memory until the process ends.
+// `close` closes the database. An abandoned database keeps its memory until the process ends.
 func (t *tree) close() error {
 	defer t.fs.releaseAll()
 	if t.db == nil || t.abandoned.Load() {

@@ -4,13 +4,13 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// size tracks the bytes of a state that has a limit. Far below the limit it is an upper bound that needs no reads, because every
-// operation counts as a new key. When that bound reaches the limit, the state is counted. The size is then exact, and each
-// operation reads its key, until the state is far below the limit again.
+// `size` tracks the size of a state that has a size limit. Far below the limit, the tracked size is an upper bound that needs no
+// reads, because every operation counts as a new key. When that bound reaches the limit, the state is counted. The size is then
+// exact, and each operation reads its key, until the state is far below the limit again.
 type size struct {
 	bytes   int64
 	exact   bool
-	unknown bool // after a restore: count first
+	unknown bool // set after a restore: the state must be counted first
 }
 
 // admit refuses sections that would leave a state above its limit, as package keyed does. Nothing changes then, except that expired
@@ -38,7 +38,7 @@ func (s *State) admit(sections []keyedstate.Section, nowMs int64) error {
 	return nil
 }
 
-// admitState is admit for one state. Expired entries do not count towards its size.
+// admitState is like `admit` for a single state. Expired entries do not count towards the state's size.
 func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (swept bool, err error) {
 	st, z := &s.cfg.States[i], &s.next[i]
 	for {
@@ -85,7 +85,7 @@ func (s *State) measure(z *size, state int, bound int64) error {
 	})
 }
 
-// growth returns what sections add to the state at an index.
+// `growth` returns the number of bytes that the sections add to the state at the given index.
 func (s *State) growth(state int, sections []keyedstate.Section, nowMs int64) (grown int64, err error) {
 	err = s.do("read", func() error {
 		o := overlay{s: s, nowMs: nowMs}

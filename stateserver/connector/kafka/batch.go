@@ -24,7 +24,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// record is one record, whose slices are columns of its batch.
+// `record` is one record. Its slices alias the columns of its batch.
 type record struct {
 	key, value         []byte
 	nullKey, nullValue bool
@@ -43,7 +43,7 @@ type builder struct {
 // size returns how large the batch is before compression.
 func (b *builder) size() int { return batchHeader + len(b.records) }
 
-// room returns an upper bound on the record's size in the batch.
+// `room` returns an upper bound on the record's size in the batch.
 func (r *record) room() int {
 	n := 32 + len(r.key) + len(r.value)
 	for _, h := range r.headers {
@@ -91,7 +91,7 @@ func headersSize(all []*holdfastv1.OutputHeader) int {
 	return n
 }
 
-// nullable returns the length of b, or -1 if b is null.
+// `nullable` returns the length of b, or -1 if b is null.
 func nullable(b []byte) int64 {
 	if b == nil {
 		return -1
@@ -99,7 +99,7 @@ func nullable(b []byte) int64 {
 	return int64(len(b))
 }
 
-// varintSize returns how many bytes binary.AppendVarint takes.
+// varintSize returns the number of bytes that binary.AppendVarint writes for v.
 func varintSize(v int64) int {
 	u := uint64(v)<<1 ^ uint64(v>>63)
 	return (bits.Len64(u|1) + 6) / 7
@@ -119,7 +119,7 @@ type encoder struct {
 	scratch    bytes.Buffer
 }
 
-// encode appends the batch of a builder to a buffer, and empties the builder.
+// `encode` appends the builder's batch to the buffer `to`, and empties the builder.
 func (e *encoder) encode(to []byte, b *builder, pid int64, epoch int16, sequence int32) ([]byte, error) {
 	records, codec := b.records, kgo.CodecNone
 	if e.compressor != nil {

@@ -31,10 +31,10 @@ type Client struct {
 	throttled sync.Map
 }
 
-// Option changes a client.
+// Option configures a Client.
 type Option func(*Client)
 
-// WithHook is for tests: see [publish.Hook].
+// WithHook installs a hook for tests. See [publish.Hook].
 func WithHook(h publish.Hook) Option { return func(c *Client) { c.hook = h } }
 
 // From sets the name of the publishing node, which appears in error messages.
@@ -88,7 +88,8 @@ const (
 	keyTxnOffsetCommit = 28
 )
 
-// newest returns the highest request versions to use. They exclude the implicit steps of KIP-890's second part.
+// `newest` returns the highest request versions to use. They exclude the implicit transaction steps from the second part of
+// KIP-890.
 func newest() *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(keyProduce, 11)
@@ -102,7 +103,7 @@ func newest() *kversion.Versions {
 	return v
 }
 
-// oldest returns the lowest request versions to use. Before version 7 of OffsetFetch, a broker does not know require-stable, and
+// `oldest` returns the lowest request versions to use. Before version 7 of OffsetFetch, a broker does not know require-stable, and
 // kgo would leave it out. Before version 3 of Produce, there are no transactions.
 func oldest() *kversion.Versions {
 	v := new(kversion.Versions)
@@ -126,7 +127,7 @@ func (c *Client) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg
 	return c.kafka.Broker(int(broker)).Request(ctx, req)
 }
 
-// errorOf returns the error of an answer, nil for 0.
+// errorOf converts the error code of a response into an error. It returns nil for code 0.
 func (c *Client) errorOf(code int16) error {
 	err := kerr.ErrorForCode(code)
 	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {
@@ -135,12 +136,12 @@ func (c *Client) errorOf(code int16) error {
 	return err
 }
 
-// at reports a crash point.
+// `at` tells the test hook that the given crash point has been reached.
 func (c *Client) at(ctx context.Context, p crashpoint.Point) error {
 	return publish.At(publish.WithHook(ctx, c.hook), p)
 }
 
-// The type writes is a kgo hook that observes written requests, for quotas and for the crash point between a commit and its answer.
+// The type `writes` is a kgo hook that observes written requests, for quotas and for the crash point between a commit and its answer.
 type writes struct{ c *Client }
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle.
@@ -153,6 +154,6 @@ func (w writes) OnBrokerThrottle(b kgo.BrokerMetadata, interval time.Duration, a
 // OnBrokerWrite implements kgo.HookBrokerWrite.
 func (w writes) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	if key == keyEndTxn && err == nil {
-		_ = w.c.at(context.Background(), crashpoint.CommitSent) // the hook of a test ends the context of its publisher
+		_ = w.c.at(context.Background(), crashpoint.CommitSent) // a test's hook cancels its publisher's context itself
 	}
 }

@@ -15,7 +15,7 @@ import (
 // errSmaller means that a batch was too large, and that the next batches will be smaller.
 var errSmaller = errors.New("a batch was larger than its topic accepts")
 
-// publish puts units and their marker into the topics (E7).
+// `publish` writes units and their marker to the topics (E7).
 func (p *target) publish(ctx context.Context, producer *producer, next publish.Marker, out *publish.Output) error {
 	if err := out.Verify(ctx); err != nil {
 		return err
@@ -38,7 +38,7 @@ func (p *target) publish(ctx context.Context, producer *producer, next publish.M
 // mostTogether is the maximum number of units in one transaction.
 const mostTogether = 1024
 
-// judge ends a failed transaction, and adapts the next attempt to the cause of the failure.
+// `judge` ends a failed transaction, and adapts the next attempt to the cause of the failure.
 func (p *target) judge(ctx context.Context, producer *producer, out *publish.Output, err error) error {
 	if errors.Is(err, publish.ErrKilled) {
 		return err
@@ -60,8 +60,8 @@ func (p *target) judge(ctx context.Context, producer *producer, out *publish.Out
 	return err
 }
 
-// divide lowers the batch size to the topic's limit if that is known, and otherwise halves it. A batch of one record identifies the
-// refused record.
+// `divide` lowers the batch size to the topic's limit if that is known, and otherwise halves it. A batch of one record identifies
+// the refused record.
 func (p *target) divide(ctx context.Context, refused *refusedError) {
 	were := min(p.limit, p.c.settings.maxRequest, refused.size)
 	p.limit = max(were/2, 1)
@@ -71,7 +71,7 @@ func (p *target) divide(ctx context.Context, refused *refusedError) {
 	}
 }
 
-// mark writes a marker without any records.
+// `mark` writes a marker without any records.
 func (p *target) mark(ctx context.Context, producer *producer, m publish.Marker) error {
 	if err := producer.writeMarker(ctx, p.topics[0], m); err != nil {
 		producer.abort(ctx)
@@ -80,7 +80,7 @@ func (p *target) mark(ctx context.Context, producer *producer, m publish.Marker)
 	return producer.commit(ctx)
 }
 
-// produce sends the records of units, in the transaction of the producer. The function marker is called once all records are in
+// produce sends the records of units, in the transaction of the producer. The function `marker` is called once all records are in
 // flight, and before their answers are awaited.
 func (p *target) produce(ctx context.Context, producer *producer, output *publish.Output, marker func() error) error {
 	if output.Records() == 0 {
@@ -113,7 +113,7 @@ func (p *target) produce(ctx context.Context, producer *producer, output *publis
 		err = w.flush(out.ctx)
 	}
 	if err == nil && out.ctx.Err() == nil {
-		err = marker() // not under out.ctx: what was sent is answered before the transaction is aborted
+		err = marker() // not under out.ctx, so that sent requests are answered before the transaction is aborted
 	}
 	if sent := out.wait(); sent != nil {
 		return sent // this error explains why the rest could not be sent

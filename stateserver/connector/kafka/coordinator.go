@@ -23,11 +23,11 @@ const (
 type coordinators struct {
 	c     *Client
 	id    string
-	nodes [2]int32 // by coordinator type; valid only if known
+	nodes [2]int32 // indexed by coordinator type; valid only if `known` is set
 	known [2]bool
 }
 
-// sleeping is how long a group's coordinator may refuse to read offsets before it is considered stuck: see wake.
+// `sleeping` is how long a group's coordinator may refuse to read offsets before it is considered stuck. See `wake`.
 const sleeping = time.Second
 
 // sleepingAnswer is how long a stuck coordinator may take to refuse. It waits for its offsets.commit.timeout.ms, which is 5 s by
@@ -35,7 +35,7 @@ const sleeping = time.Second
 const sleepingAnswer = 7 * time.Second
 
 // request sends a request to a coordinator. It retries only while the broker says that the request was not executed, and for at
-// most one request timeout (rule E11). The function code extracts the error code from an answer.
+// most one request timeout (rule E11). The function `code` extracts the error code from an answer.
 func (k *coordinators) request(ctx context.Context, typ int8, req kmsg.Request, code func(kmsg.Response) int16) (kmsg.Response, error) {
 	step := kmsg.NameForKey(req.Key())
 	patience := backoff.New(5*time.Millisecond, 200*time.Millisecond)
@@ -100,7 +100,7 @@ func (k *coordinators) find(ctx context.Context, typ int8) (int32, error) {
 	return resp.NodeID, nil
 }
 
-// elsewhere reports whether an error means that the coordinator must be looked up again.
+// `elsewhere` reports whether an error means that the coordinator must be looked up again.
 func elsewhere(err error) bool {
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// reasonHeader is the header that other dead letters also have for the error.
+// reasonHeader is the header that carries a dead letter's error. Other dead letters use the same header.
 const reasonHeader = "__holdfast.errors.message"
 
 // formatOf returns the format of a sink, or nil if the sink takes bytes.
@@ -25,7 +25,7 @@ func formatOf(spec connector.Spec) (*messageformat.Sink, error) {
 	return nil, nil
 }
 
-// placesOf returns the places that a sink's format uses. The format may be nil.
+// locationsOf returns the places that a sink's format uses. The format may be nil.
 func placesOf(format *messageformat.Sink) []connector.Place {
 	if format == nil {
 		return nil
@@ -41,7 +41,7 @@ type rowEncoder struct {
 
 	encoder *messageformat.Encoder // nil until the schemas are fetched
 	ids     string
-	stopped bool // the last commit has stopped at a row
+	stopped bool // set if the last commit stopped at a row that could not be encoded
 }
 
 func (p *target) useFormat(format *messageformat.Sink, env *connector.Env) {
@@ -51,7 +51,7 @@ func (p *target) useFormat(format *messageformat.Sink, env *connector.Env) {
 	}
 }
 
-// batches calls f with each batch of the output as Kafka gets it.
+// `batches` calls f for each batch of the output, in the form that is sent to Kafka.
 func (p *target) batches(ctx context.Context, out *publish.Output, f func(publish.Batch) error) error {
 	if p.rows == nil {
 		return out.Batches(ctx, len(p.topics), f)
@@ -59,7 +59,7 @@ func (p *target) batches(ctx context.Context, out *publish.Output, f func(publis
 	return p.rows.batches(ctx, out, f)
 }
 
-// prepare fetches the schemas before a transaction begins. While a row stops the sink, it also encodes the output
+// prepare fetches the schemas before a transaction begins. While a bad row blocks the sink, `prepare` also encodes the output
 // without sending it, so that the records before that row are not written and aborted again and again.
 func (e *rowEncoder) prepare(ctx context.Context, out *publish.Output) error {
 	if e.encoder == nil && out.Records() > 0 {
@@ -112,7 +112,7 @@ func (e *rowEncoder) encode(out *publish.Output, b publish.Batch) (publish.Batch
 	return to, nil
 }
 
-// appendCell is the reverse of cut.
+// appendCell is the inverse of `cut`.
 func appendCell(column, cell []byte) ([]byte, uint32) {
 	if cell == nil {
 		return column, 0
@@ -120,7 +120,8 @@ func appendCell(column, cell []byte) ([]byte, uint32) {
 	return append(column, cell...), uint32(len(cell)) + 1
 }
 
-// setAside discards a row that cannot be encoded or makes it a dead letter, unless it stops the sink (rules K8 and K9).
+// setAside handles a row that cannot be encoded. It discards the row or turns it into a dead letter, unless the error stops the
+// sink (rules K8 and K9).
 func (e *rowEncoder) setAside(out *publish.Output, b *publish.Batch, r publish.Row, cause error) error {
 	if errors.As(cause, new(*rows.Mismatch)) {
 		return publish.Rejected(r, fmt.Sprintf("%v; the sink writes with schema %s, and `holdfast sink redirect JOB SINK --property %s=ID` chooses another",

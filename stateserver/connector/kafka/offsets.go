@@ -16,7 +16,8 @@ const (
 	stopPrefix  = "scan.bounded"
 )
 
-// takeOffsets removes the properties with a prefix, and returns the offsets that they describe, or nil if there are no such properties.
+// takeOffsets removes the properties with the given prefix, and returns the offsets that they describe, or nil if there are no such
+// properties.
 func takeOffsets(properties map[string]string, prefix string) (*client.OffsetsInitializer, error) {
 	mode, given := properties[prefix+".mode"]
 	if !given {

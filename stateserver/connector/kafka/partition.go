@@ -41,7 +41,7 @@ func (p *partitioner) partition(key []byte, null bool, explicit int32) (int32, e
 	return p.sticky, nil
 }
 
-// stick chooses a random sticky partition, preferring one that has a leader.
+// `stick` chooses a random sticky partition, preferring one that has a leader.
 func (p *partitioner) stick() {
 	p.sticky = rand.Int32N(int32(len(p.nodes)))
 	for range p.nodes {

@@ -35,7 +35,7 @@ func (e *stepError) Error() string {
 
 func (e *stepError) Unwrap() error { return e.err }
 
-// inTopic adds a topic to a failed step.
+// inTopic adds the topic's name to the error of a failed step.
 func inTopic(err error, topic string) error {
 	var step *stepError
 	if errors.As(err, &step) && step.topic == "" {
@@ -44,7 +44,7 @@ func inTopic(err error, topic string) error {
 	return err
 }
 
-// explain describes the error of a round for users.
+// `explain` converts the error of a publishing round into a problem that users can read.
 func (c *Client) explain(id string, err error) *publish.Problem {
 	e := &publish.Problem{Metadata: map[string]string{}, Err: err}
 	e.Message = forbidden(id, err)
@@ -80,7 +80,7 @@ func (c *Client) explain(id string, err error) *publish.Problem {
 // olderThanNeeded is part of kgo's error text for a broker that lacks the minimum version of a request. That error has no type.
 const olderThanNeeded = "below the user defined min"
 
-// forbidden names the missing permission.
+// `forbidden` returns a message that names the missing permission.
 func forbidden(id string, err error) string {
 	var step *stepError
 	errors.As(err, &step)
@@ -104,7 +104,7 @@ func forbidden(id string, err error) string {
 	return ""
 }
 
-// unusable describes any other problem that the user has to fix.
+// `unusable` returns a message for any other problem that the user has to fix.
 func unusable(err error) string {
 	var step *stepError
 	var partition *partitionError
@@ -136,7 +136,7 @@ func missingTopic(err error) string {
 	return ""
 }
 
-// young reports whether a topic that was only just created could also cause the error.
+// `young` reports whether the error could also be caused by a topic that was only just created.
 func young(err error) bool {
 	var partition *partitionError
 	return errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.As(err, &partition)

@@ -23,7 +23,7 @@ const windowsOnTheirWay = 2
 type outlet struct {
 	p      *producer
 	topics []string
-	ctx    context.Context // ends with the first error
+	ctx    context.Context // canceled on the first error
 	group  *errgroup.Group
 	queues map[int32]chan *delivery
 	slots  chan struct{} // one for each window in flight
@@ -70,8 +70,8 @@ func (o *outlet) send(batches []batch, leader func(topicPartition) int32) error 
 	return nil
 }
 
-// requests groups batches into requests. Each request has at most one batch for each partition, and the batches of a partition stay
-// in order.
+// `requests` groups batches into requests. Each request has at most one batch for each partition, and the batches of a partition
+// stay in order.
 func requests(all []batch, most int) [][]batch {
 	var out [][]batch
 	for len(all) > 0 {
@@ -112,7 +112,7 @@ func (o *outlet) queue(node int32) chan *delivery {
 	return q
 }
 
-// wait returns when everything is answered.
+// `wait` blocks until every request has been answered.
 func (o *outlet) wait() error {
 	for _, q := range o.queues {
 		close(q)
@@ -155,7 +155,7 @@ func (o *outlet) produce(node int32, batches []batch) error {
 	}
 }
 
-// request sends batches once. The result left lists the batches that the broker has temporarily refused, and the result why is the
+// request sends batches once. The result `left` lists the batches that the broker has temporarily refused, and the result `why` is the
 // error of one of them.
 //
 // NOT_ENOUGH_REPLICAS is returned before anything is written. A broker also returns it for a transaction that it could not verify
@@ -209,7 +209,7 @@ func (o *outlet) requestOf(batches []batch) *kmsg.ProduceRequest {
 	return req
 }
 
-// refused returns the error for a batch that a broker did not accept.
+// `refused` returns the error for a batch that a broker did not accept.
 func (o *outlet) refused(topic string, part kmsg.ProduceResponseTopicPartition, batches []batch, err error) error {
 	step := &stepError{step: "Produce", id: o.p.id, topic: topic, err: err}
 	if part.ErrorMessage != nil {
@@ -226,5 +226,5 @@ func (o *outlet) refused(topic string, part kmsg.ProduceResponseTopicPartition, 
 	return step
 }
 
-// replicaWait is how long a batch is sent again while its partition has too few replicas.
+// replicaWait is how long a batch is retried while its partition has too few replicas.
 const replicaWait = 3 * time.Second

@@ -29,7 +29,7 @@ func defaultSettings() settings {
 	}
 }
 
-// table lists the supported property names: those of Kafka's Java producer, and librdkafka's where they differ.
+// `table` lists the supported property names: those of Kafka's Java producer, and librdkafka's where they differ.
 func (s *settings) table() kafkaconf.Table {
 	t := kafkaconf.Table{
 		Client: "producer", Reader: "the host", Brokers: "the brokers that the output goes to",
@@ -56,7 +56,7 @@ func (s *settings) table() kafkaconf.Table {
 // leastRequest is the smallest request size that leaves room for records.
 const leastRequest = 2 * requestRoom
 
-// The map refused holds advice on what to write instead of each unsupported property that users might expect to work.
+// The map `refused` holds advice on what to write instead of each unsupported property that users might expect to work.
 var refused = with(kafkaconf.JavaOnly, map[string]string{
 	"transactional.id":        "the cluster sets it to the id of the sink",
 	"transactional.id.prefix": "the cluster sets it to the id of the sink",
@@ -72,7 +72,7 @@ func with(a, b map[string]string) map[string]string {
 	return out
 }
 
-// tunes lists properties, in addition to [kafkaconf.TuningOnly], that have no effect here, because a unit is sent as a whole and
+// `tunes` lists properties, in addition to [kafkaconf.TuningOnly], that have no effect here, because a unit is sent as a whole and
 // retried until it is published.
 var tunes = []string{
 	"batch.size", "retries", "message.send.max.retries", "delivery.timeout.ms", "message.timeout.ms",
@@ -80,15 +80,15 @@ var tunes = []string{
 	"socket.timeout.ms", "client.dns.lookup", "broker.address.family", "api.version.request", "enable.metrics.push", "compression.level",
 }
 
-// ignored reports whether a property only tunes behaviour that this connector lacks. Properties that earlier releases accepted are
-// kept, so that existing jobs keep their specification.
+// `ignored` reports whether a property only tunes behaviour that this connector lacks. Properties that earlier releases accepted
+// are kept, so that existing jobs keep their specification.
 func ignored(name, value string) bool {
 	s := defaultSettings()
 	known := s.table().Setters[name] != nil
 	return name == "linger.ms" && value != "0" || !known && (kafkaconf.TuningOnly(name) || slices.Contains(tunes, name))
 }
 
-// The map files gives, for each property that names a file of the program, the property that takes the file's content. Hosts never
+// `files` maps each property that names a file on the program's machine to the property that takes the file's content. Hosts never
 // read such files.
 var files = map[string]string{
 	"ssl.ca.location": "ssl.ca.pem", "ssl.certificate.location": "ssl.certificate.pem", "ssl.key.location": "ssl.key.pem",

@@ -15,18 +15,18 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// place identifies a record by its checkpoint and its number in that checkpoint's output, from 1.
+// `place` identifies a record by its checkpoint and its 1-based number in that checkpoint's output.
 type place struct{ unit, record uint64 }
 
 // refusedError reports a batch that its topic refuses because of its content.
 type refusedError struct {
 	topic string
 	at    topicPartition
-	// records lists the records that the broker named, or the only record of the batch. It is empty if the culprit is unknown.
+	// `records` lists the records that the broker named, or the only record of the batch. It is empty if the culprit is unknown.
 	records []place
 	size    int // of the batch, in bytes
-	// timestamp is the timestamp of the first of those records, if it was looked up. The field setting is the topic's value of the
-	// property that refuses the record, or "" if the sink may not read it.
+	// `timestamp` is the timestamp of the first refused record, if it was looked up. `setting` is the value of the topic property
+	// that caused the refusal, or "" if the sink may not read that property.
 	timestamp     int64
 	name, setting string
 	err           error
@@ -44,7 +44,7 @@ func tooLarge(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
-// refusedBatch finds out which records of a batch a broker means.
+// refusedBatch determines which records of a batch the broker has refused.
 func refusedBatch(topic string, b batch, named []kmsg.ProduceResponseTopicPartitionErrorRecord, err error) *refusedError {
 	e := &refusedError{topic: topic, at: b.at, size: len(b.bytes), err: err}
 	for _, r := range named {
@@ -58,7 +58,7 @@ func refusedBatch(topic string, b batch, named []kmsg.ProduceResponseTopicPartit
 	return e
 }
 
-// message describes the refusal, and what the user can do about it.
+// `message` describes the refusal, and what the user can do about it.
 func (e *refusedError) message() string {
 	r := e.records[0]
 	text := fmt.Sprintf("the topic %q does not take record %d of the output of checkpoint %d, for partition %d", e.topic, r.record, r.unit, e.at.partition)
@@ -80,14 +80,14 @@ func (e *refusedError) message() string {
 	return text + fmt.Sprintf("; or give it up: `holdfast sink discard JOB SINK --record %d`", r.record)
 }
 
-// metadata adds the details that commands need to act on the problem.
+// `metadata` adds to the given map the details that CLI commands need to act on the problem.
 func (e *refusedError) metadata(to map[string]string) {
 	r := e.records[0]
 	to["checkpoint"], to["record"] = strconv.FormatUint(r.unit, 10), strconv.FormatUint(r.record, 10)
 	to["topic"], to["partition"] = e.topic, strconv.Itoa(int(e.at.partition))
 }
 
-// complete looks up the details that the user needs about a refused record.
+// `complete` fills in e with the details that the user needs about a refused record.
 func (p *target) complete(ctx context.Context, out *publish.Output, e *refusedError) {
 	names := []string{"max.message.bytes"}
 	if errors.Is(e.err, kerr.InvalidTimestamp) {
@@ -133,7 +133,7 @@ func (c *Client) settingOf(ctx context.Context, topic, name string) string {
 // errFound ends the reading of a unit.
 var errFound = errors.New("found")
 
-// find reads a record of a unit again.
+// `find` rereads the record at the given place in the output.
 func (p *target) find(ctx context.Context, out *publish.Output, at place) (r record, err error) {
 	err = p.batches(ctx, out, func(b publish.Batch) error {
 		return eachRecord(b.OutputBatch, func(i int, one *record) error {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// patternProperty is a regular expression that selects topics by their names.
+// patternProperty is the property that holds a regular expression for selecting topics by name.
 const patternProperty = "topic-pattern"
 
 // Source implements [connector.Source] with the Go client's Kafka source.
@@ -79,7 +79,8 @@ func (Source) Open(_ context.Context, spec connector.Spec, env *connector.Env) (
 	return decoding.NewSource(src, format, decoding.WithHTTPClient(registry.HTTP), decoding.WithSecrets(registry.Resolve)), nil
 }
 
-// clientProperties returns a copy of a job's properties for the Go client, with which this node connects on the job's behalf (rule S19).
+// clientProperties returns a copy of a job's properties for the Go client. This node uses that client to connect on the job's
+// behalf (rule S19).
 func clientProperties(given map[string]string, env *connector.Env) (client.Properties, error) {
 	properties, err := env.Secrets.Resolve(given)
 	if err != nil {

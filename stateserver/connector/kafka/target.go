@@ -25,19 +25,20 @@ type target struct {
 	release func()
 	timeout timeout
 	limit   int // bytes of a batch
-	// The field together is how many units may currently share a transaction.
+	// The field `together` is how many units may currently share a transaction.
 	together int
-	// tried is set once the topics are known to exist, with the necessary permissions.
+	// `tried` is set once the topics are known to exist and the sink is known to have the necessary permissions.
 	tried bool
-	// producer has the epoch under which the marker was last read.
+	// `producer` holds the epoch under which the marker was last read.
 	producer *producer
-	// The field refused says why the last transaction with records failed, if a topic refused one of them.
+	// The field `refused` says why the last transaction with records failed, if a topic refused one of them.
 	refused *refusedError
-	// rows is nil unless the sink has a format.
+	// `rows` is nil unless the sink has a format.
 	rows *rowEncoder
 }
 
-// Target returns the target of a sink id. Its marker is on partition 0 of the first topic. Closing it calls the function release.
+// Target returns the target for a sink id. The marker is stored for partition 0 of the first topic. Closing the target calls
+// `release`.
 func (c *Client) Target(id string, topics []string, log *slog.Logger, release func()) publish.Target {
 	return c.target(id, topics, log, release)
 }
@@ -49,7 +50,7 @@ func (c *Client) target(id string, topics []string, log *slog.Logger, release fu
 	}
 }
 
-// Marker implements [publish.Target]. It takes the epoch for the next commit.
+// Marker implements [publish.Target]. It also acquires the epoch for the next commit.
 func (p *target) Marker(ctx context.Context, s publish.Sequence) (f publish.Found, err error) {
 	if p.producer, f, err = p.begin(ctx, s); err == nil && !p.tried {
 		err = p.c.tryTopics(ctx, p.topics)
@@ -81,7 +82,7 @@ func (p *target) Commit(ctx context.Context, _ publish.Found, next publish.Marke
 // Close implements [publish.Target].
 func (p *target) Close() { p.release() }
 
-// explained converts an error for the publisher.
+// `explained` converts err into the form that the publisher expects.
 func (p *target) explained(err error) error {
 	if _, ok := errors.AsType[*publish.Problem](err); ok || err == nil {
 		return err

@@ -14,13 +14,13 @@ import (
 // which it finds by bisection.
 type timeout struct {
 	now time.Duration
-	// refused is the shortest timeout that the brokers have refused, or 0.
+	// `refused` is the shortest timeout that the brokers have refused, or 0.
 	refused time.Duration
-	// taken is the longest timeout that the brokers have accepted.
+	// `taken` is the longest timeout that the brokers have accepted.
 	taken time.Duration
 }
 
-// finest is the precision to which the brokers' maximum is searched.
+// `finest` is the precision of the search for the brokers' maximum.
 const finest = time.Second
 
 // tooSlowError reports a unit that cannot be published within the longest allowed transaction.
@@ -36,10 +36,10 @@ func (e *tooSlowError) Error() string {
 }
 func (e *tooSlowError) Unwrap() error { return e.err }
 
-// accepted records that the brokers accept the current timeout.
+// `accepted` records that the brokers accept the current timeout.
 func (t *timeout) accepted() { t.taken = max(t.taken, t.now) }
 
-// invalid records that the brokers refuse the current timeout, and shortens it.
+// `invalid` records that the brokers refuse the current timeout, and shortens the timeout.
 func (t *timeout) invalid() {
 	t.refused = t.now
 	if t.taken >= t.now {
@@ -51,8 +51,8 @@ func (t *timeout) invalid() {
 	}
 }
 
-// failed handles a failed transaction, given its start time. If the transaction ran out of time, it raises the timeout. It returns
-// false if the timeout is already at its maximum.
+// `failed` handles a failed transaction that started at `began`. It raises the timeout if the transaction ran out of time. It
+// returns false if the timeout is already at its maximum.
 func (t *timeout) failed(began time.Time, err error) bool {
 	if began.IsZero() || time.Since(began) < t.now || !ended(err) {
 		return true
@@ -68,7 +68,7 @@ func (t *timeout) failed(began time.Time, err error) bool {
 	return true
 }
 
-// ended reports whether the coordinator may have ended the transaction by itself.
+// `ended` reports whether err suggests that the coordinator has ended the transaction on its own.
 func ended(err error) bool {
 	for _, code := range []error{
 		kerr.InvalidProducerEpoch, kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping,

@@ -16,7 +16,7 @@ import (
 // metadataAge is how long the partitions of a topic are cached (metadata.max.age.ms).
 const metadataAge = 5 * time.Minute
 
-// topicCache has the leaders of the partitions of topics.
+// topicCache caches the partition leaders of topics.
 type topicCache struct {
 	mu  sync.Mutex
 	all map[string]leaders
@@ -132,12 +132,11 @@ func (t *topicCache) forget(topics []string) {
 	}
 }
 
-// ErrTopicStays says that a topic is not deleted, and that trying again is of no use.
+// ErrTopicStays means that a topic was not deleted, and that retrying will not help.
 var ErrTopicStays = errors.New("the topic stays")
 
-// DeleteTopic deletes a topic if its id is in the list created. The request names the id, so it cannot hit a topic that somebody
-// creates under that name meanwhile. A topic that does not exist is no error. Errors: [ErrTopicStays]; after any other one, try
-// again.
+// DeleteTopic deletes a topic if its id is in the list `created`. The request names the id, so it cannot hit a topic that somebody
+// creates under that name meanwhile. A topic that does not exist is not an error. Retry after any error except [ErrTopicStays].
 func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byte) error {
 	if len(created) == 0 {
 		return fmt.Errorf("%w: there is no record that the job created %q: it existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)
@@ -171,7 +170,7 @@ func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byt
 	return deletionError("DeleteTopics", name, resp.Topics[0].ErrorCode)
 }
 
-// deletionError turns a broker's answer into an error of DeleteTopic.
+// deletionError converts a broker's error code into the error that DeleteTopic returns.
 func deletionError(step, topic string, code int16) error {
 	switch err := kerr.ErrorForCode(code); {
 	case err == nil, errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):

@@ -24,11 +24,11 @@ type producer struct {
 	pid     int64
 	epoch   int16
 	timeout time.Duration
-	// began is the earliest time at which the transaction may have begun, or zero if it has not.
+	// `began` is the earliest time at which the transaction may have begun, or zero if it has not.
 	began time.Time
-	// ended is set once the commit has been sent.
+	// `ended` is set once the commit has been sent.
 	ended bool
-	// unanswered is set while a write of the transaction may still be in flight.
+	// `unanswered` is set while a write of the transaction may still be in flight.
 	unanswered atomic.Bool
 	// sequences holds the next sequence number of each partition.
 	sequences map[topicPartition]int32
@@ -40,8 +40,8 @@ type topicPartition struct {
 	partition int32
 }
 
-// initProducer takes a new epoch (E8). If an earlier epoch has left a transaction, initProducer waits for it if its outcome is
-// decided, and otherwise aborts it.
+// initProducer acquires a new epoch (E8). An earlier epoch may have left a transaction open. If that transaction's outcome is
+// decided, initProducer waits for it to finish, and otherwise aborts it.
 func (k *coordinators) initProducer(ctx context.Context, timeout time.Duration) (*producer, error) {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = &k.id
@@ -101,8 +101,8 @@ func (k *coordinators) readMarker(ctx context.Context, topic string) (publish.Fo
 	return publish.Found{Marker: &m}, nil
 }
 
-// newestMarker returns the valid marker of a sink that has had several first topics: the marker of the most recent transaction, on
-// whichever topic it is.
+// newestMarker returns the valid marker of a sink whose first topic has changed over time. That is the marker of the most recent
+// transaction, whichever topic holds it.
 func (p *target) newestMarker(ctx context.Context, s publish.Sequence) (newest publish.Found, err error) {
 	for _, topic := range append([]string{p.topics[0]}, s.MarkerTopics...) {
 		f, err := p.readMarker(ctx, topic)
@@ -152,7 +152,7 @@ func (p *producer) addPartitions(ctx context.Context, topics []string, parts []t
 	return nil
 }
 
-// worst returns the error that explains why partitions were not added. It skips OPERATION_NOT_ATTEMPTED, which only means that
+// `worst` returns the error that explains why partitions were not added. It skips OPERATION_NOT_ATTEMPTED, which only means that
 // another partition failed.
 func worst(r *kmsg.AddPartitionsToTxnResponse) (topic string, code int16) {
 	for _, t := range r.Topics {
@@ -165,7 +165,7 @@ func worst(r *kmsg.AddPartitionsToTxnResponse) (topic string, code int16) {
 	return topic, code
 }
 
-// addGroup makes the group of the marker part of the transaction.
+// addGroup adds the consumer group that holds the marker to the transaction.
 func (p *producer) addGroup(ctx context.Context) error {
 	p.begin()
 	req := kmsg.NewPtrAddOffsetsToTxnRequest()
@@ -207,7 +207,7 @@ func (p *producer) writeMarker(ctx context.Context, topic string, m publish.Mark
 	return inTopic(err, topic)
 }
 
-// answer notes whether a broker has answered a request that writes.
+// `answer` records whether a broker has answered a write request.
 func (p *producer) answer(err error) {
 	var code *kerr.Error
 	if err != nil && !errors.As(err, &code) {
@@ -245,7 +245,7 @@ func (p *producer) end(ctx context.Context, commit bool) error {
 	return err
 }
 
-// begin takes the epoch first, and then reads the marker (E8). The marker therefore includes everything that a zombie has
+// `begin` acquires the epoch first, and then reads the marker (E8). The marker therefore includes everything that a zombie has
 // committed, and the zombie can commit nothing more. An unstable marker ends the round, because only a new epoch ends a zombie's
 // transaction (E9).
 func (p *target) begin(ctx context.Context, s publish.Sequence) (*producer, publish.Found, error) {
@@ -262,7 +262,7 @@ func (p *target) begin(ctx context.Context, s publish.Sequence) (*producer, publ
 	return producer, f, err
 }
 
-// newProducer takes a new epoch with a time-out that the brokers allow.
+// newProducer acquires a new epoch with a timeout that the brokers allow.
 func (p *target) newProducer(ctx context.Context) (*producer, error) {
 	for {
 		producer, err := p.initProducer(ctx, p.timeout.now)

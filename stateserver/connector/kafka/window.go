@@ -9,21 +9,21 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// windowBytes is how much of a unit is collected before it is sent, so that few requests have
-// the batches of many partitions.
+// windowBytes is the number of a unit's bytes that are collected before sending, so that a few requests can carry the batches of
+// many partitions.
 const windowBytes = 4 << 20
 
 // windowCopies is how many windows a commit holds in memory: those in flight, and the open one before and after encoding.
 const windowCopies = windowsOnTheirWay + 2
 
-// window collects the records of a unit by partition, and hands them on as batches.
+// `window` groups the records of a unit by partition, and sends them as batches.
 type window struct {
 	p       *producer
 	out     *outlet
 	topics  []string
 	by      []partitioner
 	encoder *encoder
-	// builders holds one builder for each topic and partition, reused across windows. The field order lists the builders that have
+	// builders holds one builder for each topic and partition, reused across windows. The field `order` lists the builders that have
 	// records.
 	builders [][]builder
 	order    []topicPartition
@@ -31,7 +31,7 @@ type window struct {
 	closed   []batch
 	next     place    // where the next record is
 	without  []uint64 // records of the unit that are not published
-	limit    int      // bytes of a batch before compression
+	limit    int      // maximum size of a batch before compression, in bytes
 	most     int      // bytes of a window
 }
 
@@ -53,7 +53,7 @@ func eachRecord(b *holdfastv1.OutputBatch, f func(i int, r *record) error) error
 	return nil
 }
 
-// add puts the records of a batch of output to their partitions.
+// `add` distributes the records of an output batch to their partitions.
 func (w *window) add(ctx context.Context, b *holdfastv1.OutputBatch) error {
 	err := eachRecord(b, func(i int, r *record) error {
 		at := w.next
@@ -159,7 +159,7 @@ func (w *window) flush(ctx context.Context) error {
 	return w.out.send(batches, func(at topicPartition) int32 { return w.by[at.topic].nodes[at.partition] })
 }
 
-// release gives the buffers of the builders back.
+// `release` returns the builders' buffers to the pools.
 func (w *window) release() {
 	for _, topic := range w.builders {
 		for _, b := range topic {

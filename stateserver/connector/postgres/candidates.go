@@ -22,12 +22,12 @@ func (c *candidate) compare(other *candidate) int {
 	return cmp.Or(cmp.Compare(c.Time, other.Time), cmp.Compare(c.Version, other.Version))
 }
 
-// candidates has the provisional rows of some keys, and decides what their changes mean for the table (rule K19). A key has
-// withdrawn candidates only while it has no other candidates. They then stand for a deletion that has to wait.
+// `candidates` holds the provisional rows of some keys, and decides how changes to those rows affect the table (rule K19). A key
+// keeps withdrawn candidates only while it has no other candidates. They then represent a deferred deletion.
 type candidates struct {
 	byKey    map[keyHash][]*candidate
 	byOrigin map[stamp.Origin][]*candidate
-	// changed has the keys whose candidates differ from the stored ones.
+	// `changed` holds the keys whose candidates differ from the stored ones.
 	changed map[keyHash]bool
 }
 
@@ -40,7 +40,7 @@ func (s *candidates) add(c *candidate) {
 	s.byOrigin[c.Origin] = append(s.byOrigin[c.Origin], c)
 }
 
-// latest returns the candidate that the table is to have for a key, or nil.
+// `latest` returns the candidate that the table should contain for a key, or nil.
 func (s *candidates) latest(key keyHash) (latest *candidate) {
 	for _, c := range s.byKey[key] {
 		if !c.withdrawn && (latest == nil || c.compare(latest) >= 0) {
@@ -60,7 +60,7 @@ func (s *candidates) remove(key keyHash, which func(*candidate) bool) {
 // overwrite records a final row, which no withdrawal may delete.
 func (s *candidates) overwrite(key keyHash) { s.remove(key, func(*candidate) bool { return true }) }
 
-// offer records a provisional row, and reports whether it must be written.
+// `offer` records a provisional row, and reports whether the row must be written.
 func (s *candidates) offer(c *candidate) bool {
 	if slices.ContainsFunc(s.byKey[c.hash], func(other *candidate) bool { return other.Origin == c.Origin && other.Version > c.Version }) {
 		return false

@@ -20,11 +20,11 @@ var absent, null = cell{-1, 0}, cell{-2, 0}
 // A change is a record, converted for the table.
 type change struct {
 	record
-	cells   []cell // by column; a delete has only the key
+	cells   []cell // indexed by column; a delete has only the key's cells
 	deletes bool
 }
 
-// changeMark is the key of a row that a client has taken out of a change (rule S25).
+// changeMark is the record key that marks a row which a client has extracted from a change event (rule S25).
 const changeMark = `"change"`
 
 var errNullKey = rows.Reject("the column belongs to the sink's key, so it needs a value, but it is null or absent")
@@ -53,12 +53,12 @@ func newDecoder(t *table, conv *rows.Converter, s Settings) *decoder {
 
 func (d *decoder) reset() { d.text, d.cells = d.text[:0], d.cells[:0] }
 
-// size returns the memory that reset would free.
+// `size` returns the number of bytes that `reset` would free.
 func (d *decoder) size() int { return len(d.text) + cellBytes*len(d.cells) }
 
 func (d *decoder) bytes(c cell) []byte { return d.text[c.start:c.end] }
 
-// appendKey appends bytes that are equal for changes whose keys have the same text.
+// appendKey appends an encoding of the change's key to dst. Keys with the same text have the same encoding.
 func (d *decoder) appendKey(dst []byte, c change) []byte {
 	for _, column := range d.key {
 		if cell := c.cells[column]; cell == null {
@@ -128,7 +128,7 @@ func (d *decoder) valuesOf(r publish.Row) (values []rows.Value, deletes bool, er
 	return values, false, err
 }
 
-// keyOf takes each column of the key from the first of the rows that has it.
+// keyOf extracts the key. It takes each key column from the first of the given rows that contains that column.
 func (d *decoder) keyOf(candidates ...[]byte) []rows.Value {
 	values := make([]rows.Value, len(d.columns))
 	for _, i := range d.key {
@@ -141,7 +141,7 @@ func (d *decoder) keyOf(candidates ...[]byte) []rows.Value {
 	return values
 }
 
-// filler matches what Debezium puts into the columns of a deleted row that the database has not logged.
+// `filler` matches the placeholders that Debezium puts into a deleted row for the columns that the database has not logged.
 var filler = regexp.MustCompile(`^(null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*")$`)
 
 // checkSent rejects a delete in which all columns except the change's own key are fillers, if the sink's key needs one of those
@@ -159,7 +159,7 @@ func (d *decoder) checkSent(key, before rows.Value) error {
 	return rows.Reject("the delete has no values for the sink's key; use the source table's key, or give that table REPLICA IDENTITY FULL")
 }
 
-// formerRow returns the row before a change that gives it another key, or else nil.
+// formerRow returns the old row of a change event that modifies the row's key. For any other event it returns nil.
 func (d *decoder) formerRow(event []byte) []byte {
 	before, _ := rows.Field(event, "before") // an invalid change is rejected later
 	if before.IsNull() {

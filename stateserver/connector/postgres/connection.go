@@ -65,12 +65,12 @@ func parseAddress(s Settings) (a address, _ error) {
 	return a, nil
 }
 
-// place names the database in grants and messages.
+// `place` returns the name of the database as it appears in grants and messages.
 func (a address) place() string {
 	return "postgres://" + net.JoinHostPort(a.host, fmt.Sprint(a.port)) + "/" + url.PathEscape(a.database)
 }
 
-// The constant neutral overrides everything that pgx would take from the node's PG* variables and home directory.
+// The constant `neutral` overrides everything that pgx would take from the node's PG* variables and home directory.
 const neutral = "host=none port=5432 user=none dbname=none password=none passfile='' sslmode=disable sslcert='' sslkey='' sslrootcert='' sslpassword='' " +
 	"sslcertmode=allow sslnegotiation=postgres connect_timeout=0 target_session_attrs=read-write channel_binding=prefer require_auth='' " +
 	"min_protocol_version=3.0 max_protocol_version=3.0"
@@ -82,7 +82,7 @@ type connection struct {
 	timeout time.Duration
 }
 
-// connect logs in with the secrets as they are now.
+// `connect` logs in with the current values of the secrets.
 func connect(ctx context.Context, c config, env *connector.Env) (*connection, error) {
 	secrets, err := env.Secrets.Resolve(map[string]string{
 		"password": c.Password, "ssl.ca.pem": c.CA, "ssl.certificate.pem": c.Certificate, "ssl.key.pem": c.PrivateKey,

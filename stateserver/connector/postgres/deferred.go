@@ -10,17 +10,19 @@ import (
 
 const (
 	checkDeferred = "SET CONSTRAINTS ALL IMMEDIATE"
-	// maxSuspectBytes bounds the rows that a search for culprits keeps.
+	// maxSuspectBytes limits the total size of the rows that are kept while searching for the rows that violate a constraint.
 	maxSuspectBytes = 16 << 20
-	// maxSearches bounds the searches of one commit. Leaving a culprit out can expose an earlier row of its key.
+	// maxSearches limits the number of searches for culprits in one commit. Omitting a culprit can expose an earlier row with the
+	// same key.
 	maxSearches = 3
 )
 
 // errTrialEnded makes underSavepoint undo a trial.
 var errTrialEnded = rows.Reject("the trial has ended")
 
-// writeChecked writes the output, and checks deferred constraints after its last row. That check names no row. If it fails, the output is
-// written again without the culprits, or as the last resort with all constraints immediate (rule K21).
+// writeChecked writes the output, and checks deferred constraints after its last row. That check does not identify the offending
+// row. If the check fails, the output is written again without the culprits, or as the last resort with all constraints immediate
+// (rule K21).
 func (w *writer) writeChecked(ctx context.Context) error {
 	for searches := 0; ; searches++ {
 		failure, err := w.underSavepoint(ctx, func() error {
@@ -45,13 +47,14 @@ func (w *writer) writeChecked(ctx context.Context) error {
 	return w.writeOutput(ctx)
 }
 
-// suspect is a row that has failed in a trial.
+// `suspect` is a row that has failed in a trial write.
 type suspect struct {
 	record
 	reason string
 }
 
-// findCulprits sets w.culprits to the rows that fail even after all others, with all constraints immediate. It leaves the table as it was.
+// findCulprits sets w.culprits to the rows that fail even when written after all other rows, with all constraints immediate. It
+// leaves the table unchanged.
 func (w *writer) findCulprits(ctx context.Context) error {
 	var suspects []suspect
 	size := 0
@@ -121,7 +124,7 @@ func (w *writer) withoutReplaced(ctx context.Context, suspects []suspect) ([]sus
 	return slices.DeleteFunc(suspects, func(s suspect) bool { return replaced[s.id()] }), err
 }
 
-// replaces reports whether a later change of a key leaves nothing of an earlier one that a constraint could see.
+// `replaces` reports whether a later change of a key overwrites everything from an earlier change that a constraint could see.
 func replaces(later, earlier change) bool {
 	for i, c := range earlier.cells {
 		if c != absent && later.cells[i] == absent && !later.deletes {
@@ -131,7 +134,8 @@ func replaces(later, earlier change) bool {
 	return true
 }
 
-// recordID tells apart the records of an output. One row can give several, such as the delete of its former key.
+// recordID identifies a record within an output. One row can produce several records, for example an additional delete of its
+// former key.
 type recordID struct {
 	index   uint64
 	deletes bool

@@ -36,7 +36,7 @@ func hasCode(err error, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(codeOf(err), p) })
 }
 
-// raised reports whether an error comes from RAISE in a function, which may choose any code and message.
+// `raised` reports whether an error comes from RAISE in a function, which may choose any code and message.
 func raised(e *pgconn.PgError) bool { return e.Routine == "exec_stmt_raise" }
 
 // causedByData reports whether a statement may have failed because of the values in it. Types and triggers use any codes, so the
@@ -50,15 +50,15 @@ func causedByData(err error) bool {
 	case !fromServer:
 		return errors.Is(err, errSameKey)
 	case raised(e):
-		return !hasCode(err, "40", lockNotAvailable) // these ask for another try
+		return !hasCode(err, "40", lockNotAvailable) // these errors call for a retry
 	}
 	return !hasCode(err, "08", "25", "28", "3B", "3D", "40", noPrivilege, "53", "55", "57", "58", "72", "F0", "HV", "XX001", "XX002")
 }
 
-// mayBeOfSchema reports whether a broken trigger or default gives the same error as some types give for a bad value.
+// mayBeOfSchema reports whether e is ambiguous: a broken trigger or default can cause it, but so can a bad value for some types.
 func mayBeOfSchema(e *pgconn.PgError) bool { return !raised(e) && hasCode(e, "0A", "3F", "42", "XX") }
 
-// reasons holds texts that replace the server's messages, which often quote values.
+// `reasons` holds replacements for the server's messages, which often quote values.
 var reasons = map[string]string{
 	"22001": "the value is too long",
 	"22003": "the number is out of range",
@@ -87,7 +87,7 @@ func reasonOf(e *pgconn.PgError, t *table) string {
 	return (&rows.Rejection{Column: name, Reason: reason + " (SQLSTATE " + e.Code + ")"}).Error()
 }
 
-// explain converts an error for the publisher.
+// `explain` converts err into the form that the publisher expects.
 func (c config) explain(err error) error {
 	if _, ok := errors.AsType[*publish.Problem](err); ok || err == nil || errors.Is(err, publish.ErrRetry) {
 		return err

@@ -2,7 +2,7 @@ package postgres
 
 import "slices"
 
-// folding combines the changes of each key, in order.
+// `folding` combines the successive changes of each key.
 type folding struct {
 	*decoder
 	index map[string]int
@@ -11,7 +11,7 @@ type folding struct {
 	scratch         []byte
 }
 
-// keyBytes is about what a folding needs for each key, besides its rows.
+// keyBytes is the approximate number of bytes that a folding needs for each key, not counting the key's rows.
 const keyBytes = 100
 
 func (d *decoder) newFolding() *folding { return &folding{decoder: d, index: map[string]int{}} }
@@ -30,7 +30,7 @@ func (f *folding) add(c change) {
 	}
 }
 
-// overlay fills the absent cells of a newer row from an older one, and changes neither.
+// `overlay` returns the newer row with its absent cells filled in from the older row. It modifies neither argument.
 func overlay(older, newer []cell) []cell {
 	if older == nil || !slices.Contains(newer, absent) {
 		return newer
@@ -44,7 +44,7 @@ func overlay(older, newer []cell) []cell {
 	return newer
 }
 
-// result returns one row for each key, the keys to delete, and the rows to write after that.
+// `result` returns three lists: one row for each key, the keys to delete, and the rows to write after the deletions.
 func (f *folding) result() (keys, deletes, writes [][]cell) {
 	keys, writes = slices.Clone(f.writes), make([][]cell, 0, len(f.writes))
 	for i, write := range f.writes {
@@ -58,10 +58,10 @@ func (f *folding) result() (keys, deletes, writes [][]cell) {
 	return keys, deletes, writes
 }
 
-// memory returns about how many bytes the folding takes, including replaced changes.
+// `memory` returns the approximate size of the folding in bytes, including replaced changes.
 func (f *folding) memory() int { return f.size() + keyBytes*len(f.writes) }
 
-// compact frees the decoder's memory of the changes that later ones have replaced.
+// `compact` frees the decoder memory that is used by superseded changes.
 func (f *folding) compact() {
 	text, cells := make([]byte, 0, cap(f.text)), make([]cell, 0, cap(f.cells))
 	for _, all := range [][][]cell{f.deletes, f.writes} {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// shape has the fields of all geometric types of Debezium.
+// `shape` holds the fields of all of Debezium's geometric types.
 type shape struct {
 	X, Y, A, B, C, Radius json.RawMessage
 	Center                struct{ X, Y json.RawMessage }
@@ -20,7 +20,8 @@ type shape struct {
 	Extensions            struct{ Closed string }
 }
 
-// shapeEncoder takes Debezium's objects, besides text. The server rejects an object that lacks a number.
+// shapeEncoder returns an encoder that accepts Debezium's geometry objects as well as text. The server rejects an object with a
+// missing number.
 func shapeEncoder(oid int, text encoder) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		if v[0] != '{' {
@@ -36,7 +37,7 @@ func shapeEncoder(oid int, text encoder) encoder {
 	}
 }
 
-// literal returns the shape as a value of a type, or "" if it is not a valid value of that type.
+// `literal` returns the shape as a literal of the type `oid`, or "" if the shape is not a valid value of that type.
 func (s shape) literal(oid int) string {
 	switch oid {
 	case pgtype.PointOID:

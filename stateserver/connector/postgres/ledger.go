@@ -22,9 +22,9 @@ const ledgerRows, ledgerBytes = 10_000, 8 << 20
 // ledger keeps the provisional rows of an upsert sink in the table holdfast_provisional, in the transaction of a commit (rule K19).
 type ledger struct {
 	to *target
-	// sink is the same for all generations of a job, whose results have the same origins.
+	// `sink` identifies the sink. It is the same for all generations of a job, because their results have the same origins.
 	sink string
-	// The field used is set if the ledger has or may have rows. The field stored is the value of that flag before the commit.
+	// The field `used` is set if the ledger has or may have rows. The field `stored` is the value of that flag before the commit.
 	used, stored bool
 	types        *pgtype.Map
 }
@@ -43,7 +43,7 @@ func openLedger(ctx context.Context, to *target, empty bool) (*ledger, error) {
 	return l, r.Err
 }
 
-// resolve calls f with the rows of the output that are to be written, and with the deletions and rewrites that its withdrawals cause.
+// `resolve` calls f for each output row that must be written, and for each deletion or rewrite that the output's withdrawals cause.
 func (l *ledger) resolve(ctx context.Context, out *publish.Output, d *decoder, f func(record) error) error {
 	l.used = l.stored
 	var waiting []publish.Row
@@ -75,7 +75,7 @@ func (l *ledger) resolve(ctx context.Context, out *publish.Output, d *decoder, f
 	return l.settle(ctx, out, f)
 }
 
-// create makes sure that the ledger table exists. A sink that may not create it continues without withdrawals.
+// `create` makes sure that the ledger table exists. A sink that may not create the table continues without applying withdrawals.
 func (l *ledger) create(ctx context.Context) (exists bool, err error) {
 	db := l.to.db
 	if err := db.exec(ctx, "SAVEPOINT ledger"); err != nil {
@@ -96,10 +96,10 @@ func (l *ledger) create(ctx context.Context) (exists bool, err error) {
 	return false, db.exec(ctx, "ROLLBACK TO ledger; RELEASE ledger")
 }
 
-// entry is a row of the output with what the ledger needs to know of it.
+// `entry` is an output row together with the information that the ledger needs about it.
 type entry struct {
 	publish.Row
-	// mark is nil for a final row. keyed is false for a withdrawal, and for a row that is going to be rejected.
+	// `mark` is nil for a final row. `keyed` is false for a withdrawal, and for a row that is going to be rejected.
 	mark  *stamp.Row
 	hash  keyHash
 	keyed bool
@@ -130,7 +130,7 @@ func entryOf(r publish.Row, d *decoder) (entry, error) {
 	return e, nil
 }
 
-// apply takes some rows of the output through the ledger.
+// `apply` processes some output rows against the ledger.
 func (l *ledger) apply(ctx context.Context, output []publish.Row, d *decoder, f func(record) error) (err error) {
 	if len(output) == 0 {
 		return nil
@@ -153,7 +153,7 @@ func (l *ledger) apply(ctx context.Context, output []publish.Row, d *decoder, f 
 	return l.store(ctx, known)
 }
 
-// decide calls f with what an entry means for the table.
+// `decide` calls f for each change to the table that the entry requires.
 func decide(known *candidates, e *entry, f func(record) error) error {
 	switch {
 	case e.mark != nil && e.mark.Withdrawal:

@@ -7,12 +7,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// nameBytes is the length to which the server cuts names.
+// nameBytes is the length to which the server truncates names.
 const nameBytes = 63
 
 func truncated(name string) string { return strings.ToValidUTF8(name[:min(len(name), nameBytes)], "") }
 
-// unquoted returns a name as the server reads it when it has no quotes. The server changes the case of ASCII letters only.
+// `unquoted` returns a name as the server reads it when it has no quotes. The server changes the case of ASCII letters only.
 func unquoted(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {
@@ -36,7 +36,7 @@ func (t *table) find(name string) int {
 	return rows.NoColumn
 }
 
-// field returns the value that a row has for a column, or nil. An invalid row is rejected elsewhere.
+// `field` returns the row's value for the given column, or nil. An invalid row is rejected elsewhere.
 func (t *table) field(row []byte, column int) rows.Value {
 	if v, _ := rows.Field(row, t.columns[column].name); v != nil || len(row) == 0 {
 		return v

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// ordering says how far changes may be combined, so that a commit has the effect of its rows one by one (rule K20).
+// `ordering` limits how changes may be combined, so that a commit has the same effect as applying its rows one by one (rule K20).
 type ordering int
 
 const (
@@ -15,7 +15,7 @@ const (
 	anyOrder ordering = iota
 	// inRuns combines only consecutive changes of one kind and with the same columns.
 	inRuns
-	// oneByOne gives each change statements of its own.
+	// oneByOne uses separate statements for each change.
 	oneByOne
 )
 
@@ -32,12 +32,12 @@ SELECT EXISTS (TABLE triggers), EXISTS (SELECT FROM triggers WHERE tgtype & 7 = 
 	EXISTS (SELECT FROM others LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 		WHERE attrelid = $1 AND (attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE '%nextval(%'))`
 
-// findOrdering returns what the triggers, foreign keys and sequences of a table require.
+// findOrdering returns the ordering that a table's triggers, foreign keys and sequences require.
 func findOrdering(ctx context.Context, db *connection, c config, t *table) (ordering, error) {
 	if !c.KeepOrder {
 		return anyOrder, nil
 	}
-	if t.view { // the tables below it are unknown
+	if t.view { // the view's underlying tables are unknown
 		return oneByOne, nil
 	}
 	key, _ := json.Marshal(t.keyNames()) // strings always have JSON
@@ -56,7 +56,7 @@ func findOrdering(ctx context.Context, db *connection, c config, t *table) (orde
 	return anyOrder, nil
 }
 
-// runs yields the consecutive parts of changes that may each be combined.
+// `runs` splits `changes` into consecutive runs. The changes within a run may be combined.
 func (o ordering) runs(changes []change) iter.Seq[[]change] {
 	return func(yield func([]change) bool) {
 		for len(changes) > 0 {

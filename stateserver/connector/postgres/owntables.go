@@ -52,7 +52,7 @@ func readMarker(ctx context.Context, db *connection, sink string) (publish.Found
 		return publish.Found{Version: noMarker}, r.Err
 	}
 	text := string(r.Rows[0][1])
-	checkpoint, _ := strconv.ParseInt(string(r.Rows[0][0]), 10, 64) // it is compared with the text
+	checkpoint, _ := strconv.ParseInt(string(r.Rows[0][0]), 10, 64) // the result is checked against the text
 	m, err := publish.ParseMarker(sink, checkpoint, text)
 	if err != nil {
 		return publish.Found{Version: text, Doubt: fmt.Errorf("the sink's row in holdfast_markers was changed: %w", err)}, nil
@@ -60,7 +60,7 @@ func readMarker(ctx context.Context, db *connection, sink string) (publish.Found
 	return publish.Found{Version: text, Marker: &m}, nil
 }
 
-// moveMarker writes the next marker, which locks its row, and reports whether the row had the expected marker.
+// moveMarker writes the next marker, which locks the marker's row. It reports whether that row held the expected marker.
 func moveMarker(ctx context.Context, db *connection, sink, expected string, next publish.Marker) (bool, error) {
 	sql, args := "INSERT INTO holdfast_markers (sink, checkpoint, marker) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", []string{sink, fmt.Sprint(next.N), next.Text(sink)}
 	if expected != noMarker {

@@ -15,13 +15,14 @@ const (
 	calmCommits = 16
 )
 
-// pipeline has statements that are not sent yet. Their order is kept, and the first error ends them.
+// `pipeline` holds statements that have not been sent yet. They run in order, and the first error stops the rest.
 type pipeline struct {
 	batch pgconn.Batch
 	rows  int
 }
 
-// send executes a statement on a group now or with the next flush, and returns the number of affected rows if it is known, or else -1.
+// `send` executes a statement on a group, either now or with the next flush. It returns the number of affected rows, or -1 if that
+// is unknown.
 func (w *writer) send(ctx context.Context, g *group, statement string) (affected int64, err error) {
 	if !w.pipelines(g) {
 		r := w.run(ctx, g, statement)
@@ -38,7 +39,7 @@ func (w *writer) send(ctx context.Context, g *group, statement string) (affected
 
 func (w *writer) pipelines(g *group) bool { return w.hasRuns && len(g.rows) < smallGroup }
 
-// flush executes the statements that wait.
+// `flush` executes the queued statements.
 func (w *writer) flush(ctx context.Context) error {
 	if w.unsent.rows == 0 {
 		return nil
@@ -61,7 +62,8 @@ func (s *statementSize) atMost(rows int) int {
 	return rows
 }
 
-// observe returns the error of a request with the given number of rows. After a timeout it halves the limit.
+// `observe` handles the outcome of a request with the given number of rows, and returns its error. After a timeout it halves the
+// limit.
 func (s *statementSize) observe(rows int, err error) error {
 	if codeOf(err) == queryCanceled || errors.Is(err, context.DeadlineExceeded) {
 		*s = statementSize{limit: max(rows/2, 1)}
@@ -69,7 +71,7 @@ func (s *statementSize) observe(rows int, err error) error {
 	return err
 }
 
-// committed lets the limit grow again, because a lock may have caused the timeout.
+// `committed` records a successful commit. It lets the limit grow again, because a lock may have caused the timeout.
 func (s *statementSize) committed() {
 	const unlimited = 1 << 24
 	s.commits++

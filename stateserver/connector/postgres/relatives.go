@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// quietWait is how long a sink waits for another one without a message.
+	// quietWait is how long a sink waits for another sink before reporting that it is waiting.
 	quietWait = 2 * time.Second
 	// parentWait bounds the wait for the sink of a child table, which may be waiting for this sink.
 	parentWait = time.Minute
 )
 
-// relationQuery reports whether the table $1 refers to the other one, and whether the other one refers to it.
+// relationQuery reports whether the table $1 has a foreign key to the other table, and whether the other table has one to $1.
 const relationQuery = `WITH other AS (SELECT coalesce(to_regclass($2), to_regclass($3))::oid AS id)
 SELECT bool_or(conrelid = $1 AND confrelid = id), bool_or(conrelid = id AND confrelid = $1) FROM pg_constraint, other WHERE contype = 'f' AND id <> $1`
 
 // awaitRelatives handles a row that violates a foreign key. Another sink of the job may write to the table on the other side of
-// such a key. If that sink had not yet written the row's checkpoint, awaitRelatives returns an error that repeats the commit (rule
-// K22).
+// such a key. If that sink had not yet written the row's checkpoint, awaitRelatives returns an error that causes the commit to be
+// retried (rule K22).
 func (w *writer) awaitRelatives(ctx context.Context, r publish.Row) error {
 	for _, other := range w.backlogs {
 		if other.Oldest > r.Unit {
@@ -51,7 +51,8 @@ func (w *writer) awaitRelatives(ctx context.Context, r publish.Row) error {
 	return nil
 }
 
-// relationTo reports whether a foreign key connects the table with that of another sink, and whether the other table refers to this one.
+// relationTo reports whether a foreign key connects this sink's table with another sink's table, and whether the other table refers
+// to this one.
 func (w *writer) relationTo(ctx context.Context, other connector.Backlog) (related, isChild bool, _ error) {
 	c, err := parse(other.Spec)
 	if err != nil || c.place() != w.to.place() {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// kinds has the types whose values the node parses itself.
+// `kinds` lists the types whose values the node parses itself.
 var kinds = map[int]rows.Kind{
 	pgtype.BoolOID: rows.Boolean, pgtype.Int2OID: rows.SmallInt, pgtype.Int4OID: rows.Int, pgtype.Int8OID: rows.BigInt,
 	pgtype.Float4OID: rows.Float, pgtype.Float8OID: rows.Double, pgtype.NumericOID: rows.Decimal, pgtype.UUIDOID: rows.UUID,
@@ -37,7 +37,7 @@ func typeOf(kind rows.Kind, modifier int) rows.Type {
 	return t
 }
 
-// parsingEncoder takes the form that a type has in a row, or else one of PostgreSQL's own spellings.
+// parsingEncoder returns an encoder that accepts the type's standard form in a row, as well as PostgreSQL's own spellings.
 func parsingEncoder(conv *rows.Converter, t rows.Type) encoder {
 	dated := t.Kind.Temporal() && t.Kind != rows.Time
 	return func(dst []byte, v rows.Value) ([]byte, error) {
@@ -70,7 +70,7 @@ var (
 		"true": "true", "t": "true", "yes": "true", "y": "true", "on": "true", "1": "true",
 		"false": "false", "f": "false", "no": "false", "n": "false", "off": "false", "0": "false",
 	}
-	// infinities includes the words of Debezium's decimal.handling.mode=string.
+	// `infinities` includes the spellings that Debezium uses with decimal.handling.mode=string.
 	infinities = map[string]string{
 		"infinity": "infinity", "+infinity": "infinity", "inf": "infinity", "+inf": "infinity", "positive_infinity": "infinity",
 		"-infinity": "-infinity", "-inf": "-infinity", "negative_infinity": "-infinity",
@@ -94,7 +94,7 @@ func wordOf(kind rows.Kind, text string) string {
 	return ""
 }
 
-// respelled turns PostgreSQL's notation of a UUID or a year into that of a row.
+// `respelled` converts a UUID or a year from PostgreSQL's notation to the notation of rows.
 func respelled(kind rows.Kind, text string) string {
 	if kind == rows.UUID {
 		return strings.Trim(text, "{}")
@@ -113,7 +113,7 @@ func respelled(kind rows.Kind, text string) string {
 // withEra turns the year of ISO 8601, where 0 is 1 BC, into PostgreSQL's notation.
 func withEra(text string) string {
 	end := 1 + strings.IndexByte(text[1:], '-')
-	year, _ := strconv.Atoi(text[:end]) // the converter has printed it
+	year, _ := strconv.Atoi(text[:end]) // the converter printed the year, so it is valid
 	if year <= 0 {
 		return fmt.Sprintf("%04d%s BC", 1-year, text[end:])
 	}

@@ -140,7 +140,7 @@ func (w *writer) upsert(ctx context.Context, g *group) error {
 		}
 		fence := ""
 		if w.ordering != anyOrder {
-			fence = " OFFSET 0" // a join could insert the rows in another order
+			fence = " OFFSET 0" // a join could insert the rows in a different order
 		}
 		insert += fmt.Sprintf(" WHERE NOT EXISTS (SELECT FROM %s stored WHERE %s%s)", w.name, w.sameKey(g), fence)
 	}
@@ -165,7 +165,7 @@ func (w *writer) checkIdentities(ctx context.Context, g *group, columns []int) e
 	return r.Err
 }
 
-// checkDistinct returns errSameKey if the database takes any two of the keys as equal, as with citext.
+// checkDistinct returns errSameKey if the database considers any two of the keys equal, as with citext.
 func (w *writer) checkDistinct(ctx context.Context, keys [][]cell) error {
 	if len(keys) <= 1 || !slices.ContainsFunc(w.key, func(i int) bool { return !w.columns[i].canonical() }) {
 		return nil
@@ -177,7 +177,7 @@ func (w *writer) checkDistinct(ctx context.Context, keys [][]cell) error {
 	return r.Err
 }
 
-// run executes a statement on a group, after the statements that wait.
+// `run` executes the queued statements, and then the given statement on a group.
 func (w *writer) run(ctx context.Context, g *group, statement string) *pgconn.Result {
 	if err := w.flush(ctx); err != nil {
 		return &pgconn.Result{Err: err}
@@ -188,7 +188,7 @@ func (w *writer) run(ctx context.Context, g *group, statement string) *pgconn.Re
 	return r
 }
 
-// given completes a statement that reads a group's rows from the relation "given". Each column is one parameter.
+// `given` completes a statement that reads a group's rows from the relation "given". Each column is one parameter.
 func (w *writer) given(g *group, statement string) (sql string, params [][]byte) {
 	var selected []string
 	for n, i := range g.columns {
@@ -198,12 +198,12 @@ func (w *writer) given(g *group, statement string) (sql string, params [][]byte)
 	}
 	query := "(SELECT " + strings.Join(selected, ", ") + ")"
 	if start, ok := strings.CutSuffix(statement, " FROM given"); ok {
-		return start + " FROM " + query + " given", params // WITH is not allowed where a rule makes several statements of one
+		return start + " FROM " + query + " given", params // WITH is not allowed if a rule rewrites one statement into several
 	}
 	return "WITH given AS " + query + " " + statement, params
 }
 
-// textArray returns a column of rows in the binary format of text[].
+// textArray returns one column of the given rows in the binary format of text[].
 func (w *writer) textArray(all [][]cell, column int) []byte {
 	const dimensions, hasNulls, lowerBound = 1, 1, 1
 	b := make([]byte, 0, 20+16*len(all))

@@ -22,28 +22,28 @@ type table struct {
 	// noArbiter is set if ON CONFLICT cannot be used with the key, because its constraint is deferrable or the table is a view.
 	noArbiter bool
 	view      bool
-	// generated has the names of the columns that the database computes.
+	// `generated` lists the names of the columns that the database computes.
 	generated []string
 	// rowSecurity is set if policies apply, which rules out COPY.
 	rowSecurity bool
-	// rules is set if rules rewrite statements, as in every view. COPY would bypass them.
+	// `rules` is set if rewrite rules apply to the table, as they do to every view. COPY would bypass them.
 	rules bool
 }
 
 // column is a column that can be written.
 type column struct {
 	name string
-	// oid and modifier describe the type below any domains, or the elements' type if array is set.
+	// `oid` and `modifier` describe the base type under any domains, or the element type if `array` is set.
 	oid, modifier int
 	typeName      string
 	array         bool
-	// cast names the type without a length, and collation is a COLLATE clause if the column's collation is not deterministic.
+	// `cast` is the type's name without a length. `collation` is a COLLATE clause if the column's collation is not deterministic.
 	cast, collation string
 	// nullIfAbsent is set if writing null does the same as leaving the column out of an insert.
 	nullIfAbsent bool
-	// fixed is set for an identity column that no update may set.
+	// `fixed` is set for an identity column that no update may set.
 	fixed bool
-	// composite has the attributes of a composite type, and is nil for other types.
+	// `composite` holds the attributes of a composite type. It is nil for other types.
 	composite *table
 }
 
@@ -166,7 +166,7 @@ func (t *table) names() (names []string) {
 	return names
 }
 
-// list formats the quoted name of each of the columns, and joins the results.
+// `list` applies `format` to the quoted name of each given column, and joins the results with `separator`.
 func (t *table) list(columns []int, format, separator string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {

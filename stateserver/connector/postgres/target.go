@@ -27,7 +27,7 @@ type target struct {
 	env         *connector.Env
 	db          *connection // nil after an error
 	lockTimeout time.Duration
-	// emptyLedgerAt is the marker of this publisher's last commit, if that left no provisional rows.
+	// emptyLedgerAt is the marker of this publisher's last commit, if that commit left no provisional rows.
 	emptyLedgerAt string
 	// lacksLedger is set once the user has been told that the ledger cannot be created.
 	lacksLedger bool
@@ -107,7 +107,8 @@ func (t *target) applicationName() string {
 	return fmt.Sprintf("holdfast %.16x", sha256.Sum256([]byte(t.SinkID)))
 }
 
-// endZombies ends the other transactions of this sink id. The timeout grows, because after a fork two publishers are current.
+// endZombies terminates the other transactions of this sink id. The lock timeout grows each time, because after a fork two
+// publishers are both current.
 func (t *target) endZombies(ctx context.Context) error {
 	t.lockTimeout = min(2*t.lockTimeout, t.Timeout/2)
 	if err := t.db.exec(ctx, "ROLLBACK"); err != nil {
@@ -120,7 +121,7 @@ func (t *target) endZombies(ctx context.Context) error {
 	return r.Err
 }
 
-// ended drops the connection after an error, and explains the error.
+// `ended` drops the connection after an error, and explains the error.
 func (t *target) ended(err error) error {
 	if err != nil {
 		t.Close()

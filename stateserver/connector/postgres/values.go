@@ -17,7 +17,7 @@ type encoder func(dst []byte, v rows.Value) ([]byte, error)
 // modifierOffset is added to the length or precision in the modifier of a text or numeric type.
 const modifierOffset = 4
 
-// canonical reports whether values of the column that the database takes as equal always have the same text form.
+// `canonical` reports whether any two values of the column that the database considers equal have the same text form.
 func (c column) canonical() bool {
 	if c.array {
 		return false
@@ -35,7 +35,7 @@ func (c column) canonical() bool {
 // dialect says how to read the values whose form depends on their origin.
 type dialect struct {
 	parseJSON string
-	// ofChange is set for the rows of changes, which have Debezium's forms.
+	// ofChange is set for rows from change events, whose values are in Debezium's forms.
 	ofChange bool
 }
 
@@ -100,7 +100,7 @@ func limitedEncoder(text encoder, limit int) encoder {
 	}
 }
 
-// bitEncoder also takes a boolean, which is Debezium's form of one bit.
+// bitEncoder extends the text encoder to accept a boolean, which is Debezium's form of a single bit.
 func bitEncoder(text encoder) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		switch v[0] {
@@ -116,7 +116,7 @@ func bitEncoder(text encoder) encoder {
 	}
 }
 
-// bytesEncoder takes the bytes of a row, and PostgreSQL's hexadecimal notation.
+// bytesEncoder returns an encoder that accepts bytes as rows encode them, as well as PostgreSQL's hexadecimal notation.
 func bytesEncoder(conv *rows.Converter) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		b, err := conv.Bytes(v, 0)
@@ -141,7 +141,8 @@ func documentIn(conv *rows.Converter, v rows.Value) []byte {
 	return text
 }
 
-// opened returns the object or array that a string holds, if it begins with this bracket. It returns any other value unchanged.
+// `opened` returns the object or array that a string holds, if the string begins with the given bracket. It returns any other value
+// unchanged.
 func opened(conv *rows.Converter, v rows.Value, bracket byte) rows.Value {
 	if text := bytes.TrimSpace(documentIn(conv, v)); len(text) > 0 && text[0] == bracket {
 		return bytes.Clone(text) // the converter's buffer is needed for the members
@@ -161,7 +162,7 @@ func jsonEncoder(conv *rows.Converter, d dialect) encoder {
 	}
 }
 
-// hstoreEncoder also takes an object, and the text of an object, which is Debezium's default.
+// hstoreEncoder extends the text encoder to accept an object, or a string that holds an object. The latter is Debezium's default.
 func hstoreEncoder(conv *rows.Converter, text encoder) encoder {
 	quoted := quotedEncoder(text)
 	return func(dst []byte, v rows.Value) (_ []byte, err error) {
@@ -178,7 +179,7 @@ func hstoreEncoder(conv *rows.Converter, text encoder) encoder {
 	}
 }
 
-// encoder returns the encoder of a composite type, which also takes an object. An absent attribute is null.
+// `encoder` returns the encoder for a composite type. It accepts an object as well as text. An absent attribute is null.
 func (t *table) encoder(conv *rows.Converter, d dialect, text encoder) encoder {
 	binder := conv.NewBinder(t.names())
 	binder.Alias = t.find
@@ -204,7 +205,7 @@ func (t *table) encoder(conv *rows.Converter, d dialect, text encoder) encoder {
 	}
 }
 
-// quotedEncoder writes a member of an array, an hstore or a composite type. It also takes null.
+// quotedEncoder writes a member of an array, an hstore or a composite type. It also accepts null.
 func quotedEncoder(member encoder) encoder {
 	var text []byte
 	return func(dst []byte, v rows.Value) (_ []byte, err error) {
@@ -216,7 +217,8 @@ func quotedEncoder(member encoder) encoder {
 	}
 }
 
-// arrayEncoder takes an array, the text of an array, or a literal of PostgreSQL. An inner array is another dimension, unless the elements are JSON.
+// arrayEncoder returns an encoder that accepts an array, a string that holds an array, or a PostgreSQL array literal. An inner
+// array is another dimension, unless the elements are JSON.
 func (c column) arrayEncoder(conv *rows.Converter, element encoder) encoder {
 	nests, delimiter := c.oid != pgtype.JSONOID && c.oid != pgtype.JSONBOID, ","
 	if c.oid == pgtype.BoxOID {
@@ -245,7 +247,7 @@ func (c column) arrayEncoder(conv *rows.Converter, element encoder) encoder {
 	}
 }
 
-// These tables give the character that follows a backslash in place of a byte.
+// These tables map each byte that needs escaping to the character that follows the backslash.
 var (
 	arrayEscapes = [256]byte{'"': '"', '\\': '\\'}
 	copyEscapes  = [256]byte{'\t': 't', '\n': 'n', '\r': 'r', '\\': '\\'}

@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	// chunkBytes is about how much memory changes take before they are written, and changeBytes is the size of a change itself.
+	// chunkBytes is the approximate number of bytes of changes that are buffered before they are written. changeBytes is the size
+	// of the change struct itself.
 	chunkBytes, changeBytes = 8 << 20, 128
 	// foldingBytes replaces chunkBytes if the sink has a key, because a larger chunk can combine more changes of the same key.
 	foldingBytes = 64 << 20
-	// chunkCopies is how many times its size a chunk needs with its statements.
+	// chunkCopies is the memory that a chunk and its statements need, as a multiple of the chunk's size.
 	chunkCopies = 3
 )
 
-// room returns the size of a chunk: the wanted one, or less if the node is short of memory.
+// `room` returns the chunk size to use: `wanted`, or less if the node is short of memory.
 func (w *writer) room(wanted int) int { return w.out.Room(chunkCopies*wanted) / chunkCopies }
 
 // writer writes the rows of one commit.
@@ -31,18 +32,19 @@ type writer struct {
 	to     *target
 	out    *publish.Output
 	buffer []byte
-	// escapes is set if the text of the current chunk has a character that COPY escapes.
+	// `escapes` is set if the text of the current chunk has a character that COPY escapes.
 	escapes bool
-	// ledger is nil without a key.
+	// `ledger` is nil if the sink has no key.
 	ledger *ledger
 
 	ordering ordering
-	// hasRuns is set while changes are written in several runs, whose small statements wait in the field unsent.
+	// hasRuns is set while changes are written in several runs, whose small statements wait in the field `unsent`.
 	hasRuns bool
 	unsent  pipeline
 	// backlogs holds the backlogs of the job's other sinks, as they were before the first row was written.
 	backlogs []connector.Backlog
-	// onTrial gets the rows that fail while culprits are searched for. culprits has the reasons of the rows that are not to be written.
+	// onTrial receives the rows that fail during the search for culprits. `culprits` holds, for each row that must not be written,
+	// the reason why.
 	onTrial  func(r record, reason string) error
 	culprits map[recordID]string
 }
@@ -77,13 +79,13 @@ func (w *writer) writeOutput(ctx context.Context) error {
 	return w.writeChunks(ctx, w.records)
 }
 
-// record is a row of the output. If the field removes is set, its key is to be deleted, because the row was withdrawn.
+// record is a row of the output. If the field `removes` is set, its key is to be deleted, because the row was withdrawn.
 type record struct {
 	publish.Row
 	removes bool
 }
 
-// records calls f with what is to be written, in order. It also updates the ledger, and may be called again after a rollback.
+// `records` calls f for each record to write, in order. It also updates the ledger, and may be called again after a rollback.
 func (w *writer) records(ctx context.Context, f func(record) error) error {
 	if w.changelog {
 		f = w.withFormerKeys(f)
@@ -115,7 +117,7 @@ func (w *writer) withFormerKeys(f func(record) error) func(record) error {
 }
 
 // tryFolded writes the rows without keeping those that later ones replace, so its memory use depends only on the number of keys. It
-// cannot name a row that fails, so it then undoes its work and reports false.
+// cannot identify a failing row, so on a failure it undoes its work and returns false.
 func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 	failure, err := w.underSavepoint(ctx, func() error {
 		limit := w.room(foldingBytes)
@@ -145,13 +147,13 @@ func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 	return failure == nil, err
 }
 
-// reserve gives the decoder room for the commit's rows, but limits its text and its cells to the given size each.
+// `reserve` preallocates the decoder's buffers for the commit's rows. The text and the cells are each limited to the given size.
 func (w *writer) reserve(size int) {
 	n := min(int(w.out.Records())*len(w.columns), size/cellBytes)
 	w.text, w.cells = make([]byte, 0, n*cellBytes), make([]cell, 0, n)
 }
 
-// writeChunks keeps the rows of each chunk until it is written, so that it can reject single ones.
+// writeChunks keeps the rows of each chunk until the chunk is written, so that individual rows can be rejected.
 func (w *writer) writeChunks(ctx context.Context, records func(context.Context, func(record) error) error) error {
 	size, limit, overhead := 0, chunkBytes, changeBytes+cellBytes*len(w.columns)
 	if len(w.key) > 0 && w.ordering == anyOrder {
@@ -189,7 +191,7 @@ func (w *writer) applyChunk(ctx context.Context, chunk []change) error {
 	return w.apply(ctx, chunk)
 }
 
-// underSavepoint calls the function write. If that fails because of the rows' data, it undoes the writes and returns the failure.
+// underSavepoint calls the function `write`. If that fails because of the rows' data, it undoes the writes and returns the failure.
 func (w *writer) underSavepoint(ctx context.Context, write func() error) (failure, err error) {
 	if err := cmp.Or(w.to.db.exec(ctx, "SAVEPOINT chunk"), publish.At(ctx, crashpoint.Producing)); err != nil {
 		return nil, err
@@ -204,7 +206,8 @@ func (w *writer) underSavepoint(ctx context.Context, write func() error) (failur
 	}
 }
 
-// apply writes changes under a savepoint. If their data fails, it applies each half in turn, and rejects only a change that fails alone.
+// `apply` writes changes under a savepoint. If the write fails because of the data, it applies each half in turn. It rejects only a
+// change that fails on its own.
 func (w *writer) apply(ctx context.Context, changes []change) error {
 	if len(changes) == 0 {
 		return nil

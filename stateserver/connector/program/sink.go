@@ -18,7 +18,7 @@ type Settings struct {
 	Timeout time.Duration `key:"timeout" default:"10 min" min:"100 ms" doc:"How long the function may take for one batch. After that, the batch is sent again."`
 }
 
-// NoProgram is set in the metadata of a sink's problem if its publisher has no stream of the program.
+// NoProgram is set in the metadata of a sink's problem if the program has no stream to the sink's publisher.
 const NoProgram = "no_program"
 
 // Sink implements [connector.Sink] and the delivery service.
@@ -28,7 +28,7 @@ type Sink struct {
 	queues refcount.Map[*queue]
 }
 
-// NewSink returns the connector. The function claim runs for as long as each stream is open, and moves the sinks of that stream to
+// NewSink returns the connector. The function `claim` runs for as long as each stream is open, and moves the sinks of that stream to
 // this node.
 func NewSink(claim func(ctx context.Context, jobName, operatorUID string)) *Sink {
 	return &Sink{claim: claim, queues: refcount.New(func(*queue) {})}

@@ -21,7 +21,7 @@ type queue struct {
 	streams atomic.Int32
 }
 
-// call is a batch that waits for its answer, which is nil if the stream broke.
+// `call` is a batch that is waiting for its answer. The answer is nil if the stream broke.
 type call struct {
 	batch   *simplev1.DeliverResponse
 	timeout time.Duration

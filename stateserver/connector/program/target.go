@@ -15,9 +15,9 @@ import (
 const (
 	// commitBytes limits how much output is delivered again after a crash, unless one unit is larger.
 	commitBytes = 1 << 20
-	// frameBits is the room for a unit's frames in a position.
+	// frameBits is the number of bits in a position that are reserved for the frame within a unit.
 	frameBits = 22
-	// maxReason bounds the characters of a program's message.
+	// maxReason is the maximum number of characters in a program's message.
 	maxReason = 500
 )
 
@@ -28,7 +28,7 @@ type target struct {
 	queue    *queue
 	release  func()
 	marker   publish.Marker
-	// delivered is the position of the newest batch that the program has taken from this publisher.
+	// `delivered` is the position of the newest batch that the program has accepted from this publisher.
 	delivered uint64
 }
 

@@ -1,4 +1,4 @@
-// Keeps a page up to date, and switches between dark and light. Every page works without it.
+// This script keeps a page up to date, and switches between the dark and light themes. Every page also works without it.
 "use strict";
 
 const root = document.documentElement;
@@ -43,7 +43,7 @@ function morph(old, next) {
   while (old.childNodes.length > wanted.length) old.lastChild.remove();
 }
 
-// follow asks for the page as a stream of events (live.go), while it is visible and not paused.
+// `follow` subscribes to the page's updates as a stream of events (liveupdates.go), while the page is visible and not paused.
 function follow(main, button, trouble) {
   // The node sends an event at least every 15 seconds.
   const silence = 25000, retry = 2000;

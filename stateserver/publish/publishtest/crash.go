@@ -17,8 +17,8 @@ func ofPublishers() []crashpoint.Point {
 	}
 }
 
-// crash kills or pauses a publisher at a point. Another publisher takes over and makes progress. Then the first one continues if it
-// can, and more units are completed.
+// crash kills or pauses a publisher at the given crash point. Another publisher takes over and makes progress. Then the first one
+// continues if it can, and more units are completed.
 func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 	l := r.Log(t, 2)
 	first := l.Assign()
@@ -67,7 +67,7 @@ func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 }
 
 // crashClosing is like crash, for a sink that another job has taken over and closes. Meanwhile a publisher of the original job
-// still has a unit that was abandoned.
+// still holds a unit that was abandoned.
 func (r Rig) crashClosing(t *testing.T, o Order, deaf bool) {
 	l := r.Log(t, 2)
 	old := l.Assign()

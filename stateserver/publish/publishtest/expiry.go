@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// expired checks that a unit whose transaction the brokers end for taking too long is then published in a longer one.
+// `expired` checks that, after the brokers abort a slow transaction, its unit is published in a transaction with a longer timeout.
 func (r Rig) expired(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -38,7 +38,7 @@ func (r Rig) expired(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// fight runs two publishers that are both accepted by the log, and that keep fencing each other. They must make progress, and
+// `fight` runs two publishers that are both accepted by the log, and that keep fencing each other. They must make progress, and
 // publish nothing twice.
 func (r Rig) fight(t *testing.T) {
 	t.Parallel()

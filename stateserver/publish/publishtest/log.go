@@ -19,13 +19,13 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// Log simulates the cluster's record of one sink id. It is safe for concurrent use.
+// Log simulates the state that the cluster keeps for one sink ID. It is safe for concurrent use.
 type Log struct {
 	ID     string
 	Topics []string
 	// Policy is given to publishers when they start.
 	Policy publish.Policy
-	// Rejected and Dropped are the sums of what publishers have counted.
+	// Rejected and Dropped are the totals that publishers have reported.
 	Rejected, Dropped atomic.Uint64
 
 	mu       sync.Mutex
@@ -48,13 +48,13 @@ func NewLog(id string, topics ...string) *Log {
 	return &Log{ID: id, Topics: topics, contents: map[uint64][]byte{}, changed: make(chan struct{})}
 }
 
-// Complete adds a unit of these batches and returns it.
+// Complete adds a unit made of the given batches, and returns the unit.
 func (l *Log) Complete(t testing.TB, batches ...*holdfastv1.OutputBatch) publish.Unit {
 	t.Helper()
 	return l.CompleteWith(t, func(*publish.Unit) {}, batches...)
 }
 
-// CompleteWith is like Complete, but lets the function describe set the unit's details about its checkpoint.
+// CompleteWith is like Complete, but lets `describe` fill in the unit's checkpoint details.
 func (l *Log) CompleteWith(t testing.TB, describe func(*publish.Unit), batches ...*holdfastv1.OutputBatch) publish.Unit {
 	t.Helper()
 	var raw []byte
@@ -108,8 +108,8 @@ func (l *Log) Damage(id uint64, f func([]byte) []byte) {
 	l.notify()
 }
 
-// Heir returns the log of another job that has taken over the sink as it is now, up to its newest unit. The original log continues and does
-// not know of the new one.
+// Heir returns the log of another job that takes over the sink in its current state, up to the newest unit. The original log
+// continues, unaware of the new one.
 func (l *Log) Heir(closes bool) *Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,7 +130,7 @@ func (l *Log) State() publish.Sequence {
 	return l.s
 }
 
-// Finished reports whether a sink that was taken over is finished.
+// Finished reports whether the sink, after being taken over, has finished.
 func (l *Log) Finished() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -177,7 +177,7 @@ func (l *Log) End() {
 	l.notify()
 }
 
-// Resolve records the user's decision whether output was published. The sink has no publisher until the next Assign.
+// Resolve records the user's decision on whether output was published. The sink has no publisher until the next Assign.
 func (l *Log) Resolve(published bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -202,25 +202,25 @@ func (l *Log) Discard(unit uint64, records ...uint64) {
 // errDeaf is returned to a publisher that is cut off from the log.
 var errDeaf = errors.New("no leader is known now")
 
-// Assignment is a publish.Sink.
+// Assignment is the assignment of the simulated sink to one publisher. It implements publish.Sink.
 type Assignment struct {
 	log   *Log
 	token int
 
 	mu   sync.Mutex
 	deaf bool
-	// While lagging is set, Sequence returns the stale view, but Confirmed does not.
+	// While `lagging` is set, Sequence returns the stale view, but Confirmed does not.
 	lagging bool
-	// While trusting is set, the assignment counts as current even if it is not.
+	// While `trusting` is set, the assignment counts as current even if it is not.
 	trusting bool
-	// muted is how many problems will not be recorded.
+	// `muted` is the number of upcoming problems that will not be recorded.
 	muted int
 	// BeforeConfirmed, if set, is called whenever the publisher asks the leader.
 	BeforeConfirmed func()
 	view            publish.Sequence // the stale sequence that a cut-off assignment sees
 }
 
-// MuteProblems lets the next n calls of Problem fail.
+// MuteProblems makes the next n calls of Problem fail.
 func (a *Assignment) MuteProblems(n int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -266,7 +266,7 @@ func (a *Assignment) state() (blind, trusting bool, view publish.Sequence) {
 	return a.deaf || a.lagging, a.trusting, a.view
 }
 
-// asked ends the lag, because the leader was asked. It reports whether the assignment is cut off.
+// `asked` ends the lag when the publisher asks the leader. It reports whether the assignment is cut off.
 func (a *Assignment) asked() (deaf bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// The method with repeats an admin request until it succeeds.
+// `with` repeats an admin request until it succeeds.
 func (r Rig) with(t testing.TB, what string, f func(context.Context, *kgo.Client) error) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(r.Servers, ",")...), kgo.MaxVersions(kversion.V3_9_0())) // topics by name
@@ -37,7 +37,7 @@ func (r Rig) with(t testing.TB, what string, f func(context.Context, *kgo.Client
 	}, func() string { return fmt.Sprint(err) })
 }
 
-// deleteMarker deletes the group of a sink, as its retention would.
+// deleteMarker deletes a sink's consumer group, as the brokers do when the group's retention expires.
 func (r Rig) deleteMarker(t testing.TB, id string) {
 	t.Helper()
 	r.with(t, "the end of the group "+id, func(ctx context.Context, client *kgo.Client) error {
@@ -54,7 +54,7 @@ func (r Rig) deleteMarker(t testing.TB, id string) {
 	})
 }
 
-// commitOffset commits an offset of the group of a sink as any consumer might.
+// commitOffset commits an offset to a sink's consumer group, as any consumer might.
 func (r Rig) commitOffset(t testing.TB, id, topic string, offset int64, metadata string) {
 	t.Helper()
 	r.with(t, "an offset of the group "+id, func(ctx context.Context, client *kgo.Client) error {
@@ -72,7 +72,7 @@ func (r Rig) commitOffset(t testing.TB, id, topic string, offset int64, metadata
 	})
 }
 
-// markerGone deletes the marker between a commit and its record in the log (E13). The outcome is then unknown, and the user
+// markerGone deletes the marker after a commit, before the log records that commit (E13). The outcome is then unknown, and the user
 // decides.
 func (r Rig) markerGone(t *testing.T) {
 	for _, c := range []struct {
@@ -114,8 +114,8 @@ func (r Rig) markerGone(t *testing.T) {
 	}
 }
 
-// markerGoneAndLagging has a stale node believe that everything is published. The leader's answer after the epoch was taken must
-// win (E13).
+// markerGoneAndLagging makes a stale node believe that everything is published. The leader's answer, obtained after the epoch was
+// taken, must take precedence (E13).
 func (r Rig) markerGoneAndLagging(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -165,7 +165,8 @@ func (r Rig) markersOfSubtasks(t *testing.T) {
 	checkOnce(t, r.Servers, [][]string{a.Values(t, 1, 3), b.Values(t, 1, 3)}, a.Topics...)
 }
 
-// foreignMarker has another client commit offsets to the group. The publisher must not guess what they mean (E10).
+// foreignMarker makes another client commit offsets to the sink's consumer group. The publisher must not guess what those offsets
+// mean (E10).
 func (r Rig) foreignMarker(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -184,8 +185,8 @@ func (r Rig) foreignMarker(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 2), l.Topics...)
 }
 
-// unstable pauses a zombie that has a newer epoch and the marker in its open transaction, which the brokers would keep open for 15
-// minutes (E9).
+// `unstable` pauses a zombie publisher that holds a newer epoch and has written the marker in its open transaction. The brokers
+// would keep that transaction open for 15 minutes (E9).
 func (r Rig) unstable(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -225,8 +226,8 @@ func (r Rig) epochFirst(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// The scenario heirs lets a restore take over the sinks while a fork publishes the same units. A second restore finds the sinks
-// closed at its border.
+// `heirs` lets a restore take over the sinks while a fork publishes the same units. A second restore finds the sinks closed at its
+// border.
 func (r Rig) heirs(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 2)

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// Values returns the values of all records of the units from first to last, in order.
+// Values returns the values of all records in the units from `first` to `last`, in order.
 func (l *Log) Values(t testing.TB, first, last uint64) []string {
 	t.Helper()
 	l.mu.Lock()
@@ -39,7 +39,7 @@ func (l *Log) Values(t testing.TB, first, last uint64) []string {
 	return out
 }
 
-// AwaitPublished waits until the log has a unit as published.
+// AwaitPublished waits until the log records the given unit as published.
 func (l *Log) AwaitPublished(t testing.TB, id uint64) {
 	t.Helper()
 	await.Until(t, Patience, fmt.Sprintf("PUBLISHED(%d)", id), func() bool { return l.State().Published >= id },
@@ -55,7 +55,7 @@ func (l *Log) AwaitQuietly(t testing.TB, id uint64) {
 	}
 }
 
-// AwaitProblem waits until a problem is recorded whose message has a text in it.
+// AwaitProblem waits until a problem whose message contains `text` is recorded.
 func (l *Log) AwaitProblem(t testing.TB, text string) {
 	t.Helper()
 	await.Until(t, Patience, fmt.Sprintf("a problem with %q", text),
@@ -70,7 +70,7 @@ func CheckOnce(t testing.TB, servers string, want []string, topics ...string) {
 	checkOnce(t, servers, [][]string{want}, topics...)
 }
 
-// checkOnce is CheckOnce of several sinks, each of which has an order of its own.
+// checkOnce is like CheckOnce for several sinks. It checks the order separately for each sink.
 func checkOnce(t testing.TB, servers string, want [][]string, topics ...string) {
 	t.Helper()
 	var lost, twice, disorder []string
@@ -86,7 +86,7 @@ func checkOnce(t testing.TB, servers string, want [][]string, topics ...string) 
 	}
 }
 
-// The function some returns the first three values.
+// `some` returns the first three values.
 func some(all []string) []string { return all[:min(3, len(all))] }
 
 func compare(t testing.TB, servers string, want [][]string, topics ...string) (lost, twice, disorder []string) {

@@ -19,7 +19,7 @@ import (
 // errKilled ends a publisher at a crash point.
 var errKilled = errors.New("killed by the test")
 
-// Publisher is a call of publish.Run with connections of its own.
+// Publisher represents one running call of publish.Run, with its own connections.
 type Publisher struct {
 	t      testing.TB
 	Sink   *Assignment
@@ -35,7 +35,7 @@ type Publisher struct {
 	nth    int
 	pauses bool
 	met    map[crashpoint.Point]int
-	there  chan struct{} // closed when the publisher has reached the point
+	there  chan struct{} // closed when the publisher has reached the crash point
 	goOn   chan struct{} // closed to end a pause
 }
 
@@ -112,7 +112,7 @@ func (p *Publisher) hook(ctx context.Context, at crashpoint.Point) error {
 	return nil
 }
 
-// Reached waits until the publisher is where it was ordered to stop.
+// Reached waits until the publisher reaches the crash point in its Order.
 func (p *Publisher) Reached() {
 	p.t.Helper()
 	await.Until(p.t, Patience, "a publisher at "+string(p.point), func() bool {
@@ -125,17 +125,17 @@ func (p *Publisher) Reached() {
 	})
 }
 
-// Release ends a pause.
+// Release resumes a paused publisher.
 func (p *Publisher) Release() { close(p.goOn) }
 
-// Met returns how often the publisher reached a crash point.
+// Met returns how often the publisher reached the given crash point.
 func (p *Publisher) Met(at crashpoint.Point) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.met[at]
 }
 
-// Fenced returns how often a broker has refused it because of its epoch.
+// Fenced returns how often a broker has refused the publisher because of a stale epoch.
 func (p *Publisher) Fenced() int { return int(p.fenced.Load()) }
 
 // Ended reports whether Run has returned, and its result.

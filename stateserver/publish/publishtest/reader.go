@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// Patience bounds each wait of a test.
+// Patience is the timeout of each wait in a test.
 var Patience = patience()
 
 // Committed returns the records that a read_committed consumer sees in the topics now, by partition and in order.

@@ -7,8 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Batch makes a batch of n records, the values of which are name/0, name/1 and so on, padded
-// to a size. Every second one has a key.
+// Batch returns a batch of n records whose values are name/0, name/1 and so on, padded to `size`. Every second record has a key.
 func Batch(name string, n, size int) *holdfastv1.OutputBatch {
 	b := &holdfastv1.OutputBatch{}
 	for i := range n {
@@ -31,7 +30,7 @@ func Batch(name string, n, size int) *holdfastv1.OutputBatch {
 	return b
 }
 
-// To sends all records of a batch to a topic, by its index.
+// To addresses all records of b to the topic with the given index.
 func To(b *holdfastv1.OutputBatch, topic uint32) *holdfastv1.OutputBatch {
 	b.Topics = nil
 	for range b.GetKeyLengths() {

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// Rows returns a batch of values. A value that begins with a minus sign is a delete, and the rest is its key.
+// Rows returns a batch of values. A value that begins with a minus sign is a delete, and the rest of the value is the key to
+// delete.
 func Rows(values ...string) *holdfastv1.OutputBatch {
 	b := &holdfastv1.OutputBatch{KeyLengths: make([]uint32, len(values)), ValueLengths: make([]uint32, len(values)), TimestampsMs: make([]int64, len(values))}
 	for i, v := range values {
@@ -25,13 +26,13 @@ func Rows(values ...string) *holdfastv1.OutputBatch {
 	return b
 }
 
-// Connected is a sink id with its connector.
+// Connected pairs a sink ID with its connector.
 type Connected struct {
 	*Log
 	Sink connector.Sink
 	Spec connector.Spec
 	Env  *connector.Env
-	// Others are further sinks of the same job.
+	// Others lists the other sinks of the same job.
 	Others []Connected
 }
 

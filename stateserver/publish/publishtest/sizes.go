@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// fields checks that every field of a record arrives unchanged.
+// `fields` checks that every field of a record arrives unchanged.
 func (r Rig) fields(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 4, 1)
@@ -80,7 +80,7 @@ func same(a, b *kgo.Record) bool {
 	return true
 }
 
-// codecs checks that a consumer can read each compression codec.
+// `codecs` checks that a consumer can read each compression codec.
 func (r Rig) codecs(t *testing.T) {
 	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
 		t.Run(codec, func(t *testing.T) {
@@ -94,7 +94,7 @@ func (r Rig) codecs(t *testing.T) {
 	}
 }
 
-// large publishes units that span many windows and partitions and are read twice. The publisher dies in the middle of one.
+// `large` publishes units that span many windows and partitions and are read twice. The publisher dies in the middle of a unit.
 func (r Rig) large(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 7, 2)

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/await"
 )
 
-// Rig is a Kafka to test with.
+// Rig is a Kafka cluster for tests.
 type Rig struct {
 	Servers string
 	// Topic creates a topic with the given number of partitions.
@@ -18,7 +18,7 @@ type Rig struct {
 
 var logs atomic.Int64
 
-// Log makes a log of a new sink id, with a topic for each number of partitions.
+// Log creates a Log with a new sink ID. It creates one topic for each given partition count.
 func (r Rig) Log(t testing.TB, partitions ...int32) *Log {
 	t.Helper()
 	var topics []string
@@ -76,8 +76,8 @@ func (r Rig) inOrder(t *testing.T) {
 	}
 }
 
-// backlog checks that waiting units are published in few transactions. A unit that cannot be published is named, and does not delay
-// earlier units.
+// `backlog` checks that waiting units are published in few transactions. A unit that cannot be published is named in the problem,
+// and does not delay earlier units.
 func (r Rig) backlog(t *testing.T) {
 	l := r.Log(t, 3)
 	const units, damaged = 60, 40

@@ -15,18 +15,19 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// Place is an empty table, directory or topic for rows with the integer column id.
+// Place is an empty table, directory or topic for rows that have an integer column named `id`.
 type Place struct {
 	Connected
-	// IDs reads the ids that are visible, without any code of the connector.
+	// IDs reads the IDs of the visible rows, without using any connector code.
 	IDs func() []string
-	// DeadLetters counts the rejected rows that were kept. It is nil if the target takes any bytes.
+	// DeadLetters counts the rejected rows that were kept. It is nil if the target accepts arbitrary bytes.
 	DeadLetters func() int
-	// Backup saves the rows and the marker, and returns a function that restores them. It is nil for a target with an epoch.
+	// Backup saves the rows and the marker, and returns a function that restores them. It is nil for a target that fences
+	// publishers by epoch.
 	Backup func() (restore func())
 }
 
-// RunTarget runs the scenarios that every target must pass. points are the target's own crash points.
+// RunTarget runs the scenarios that every target must pass. `points` lists the target's own crash points.
 func RunTarget(t *testing.T, newPlace func(*testing.T) Place, points ...crashpoint.Point) {
 	scenarios := map[string]func(Place, *testing.T){
 		"Race": Place.race, "Closed": Place.closed, "MarkerInPack": Place.markerInPack, "Damaged": Place.damaged,
@@ -49,7 +50,7 @@ func RunTarget(t *testing.T, newPlace func(*testing.T) Place, points ...crashpoi
 	}
 }
 
-// complete adds a unit with a row for each id.
+// `complete` adds a unit with a row for each id.
 func (p Place) complete(t *testing.T, ids ...any) uint64 {
 	var values []string
 	for _, id := range ids {
@@ -58,7 +59,7 @@ func (p Place) complete(t *testing.T, ids ...any) uint64 {
 	return p.Complete(t, Rows(values...)).ID
 }
 
-// expect checks that the target has exactly the ids from 1 to last.
+// expect checks that the target contains exactly the IDs from 1 to `last`.
 func (p Place) expect(t *testing.T, last int) {
 	t.Helper()
 	var want []string
@@ -70,7 +71,7 @@ func (p Place) expect(t *testing.T, last int) {
 	}
 }
 
-// crash lets a publisher die or pause. Another one takes over, and then the first continues if it can (K2, K10, K12).
+// crash makes a publisher die or pause. Another one takes over, and then the first continues if it can (K2, K10, K12).
 func (p Place) crash(t *testing.T, o Order) {
 	if o.Point == crashpoint.CommitSent {
 		o.Nth = 2 // the first hit belongs to the initial marker
@@ -89,7 +90,7 @@ func (p Place) crash(t *testing.T, o Order) {
 	p.expect(t, 5)
 }
 
-// race has two publishers read the same marker, and then commit the same unit (K2).
+// `race` makes two publishers read the same marker, and then commit the same unit (K2).
 func (p Place) race(t *testing.T) {
 	p.Start(t, p.Assign(), Order{Point: crashpoint.OpenedRecorded}).Reached()
 	p.complete(t, 1)
@@ -102,7 +103,7 @@ func (p Place) race(t *testing.T) {
 	p.expect(t, 1)
 }
 
-// markerMoves lets another publisher commit between the reading of the marker and the leader's answer (K3).
+// markerMoves lets another publisher commit after the marker is read and before the leader answers (K3).
 func (p Place) markerMoves(t *testing.T) {
 	slow, asking, answer := p.Assign(), make(chan struct{}), make(chan struct{})
 	slow.Trust()
@@ -149,7 +150,7 @@ func (p Place) wentBack(t *testing.T) {
 	p.AwaitProblem(t, "up to checkpoint 4 may be missing")
 }
 
-// closed has a zombie of an old job try to commit output that a restore has abandoned (K5).
+// `closed` makes a zombie of an old job try to commit output that a restore has abandoned (K5).
 func (p Place) closed(t *testing.T) {
 	p.complete(t, 1)
 	p.Start(t, p.Assign(), Order{Point: crashpoint.PublishedRecorded}).Reached()
@@ -176,7 +177,7 @@ func (p Place) markerInPack(t *testing.T) {
 	p.expect(t, 3)
 }
 
-// damaged stops before a unit whose bytes have changed, and continues when they are right again.
+// `damaged` checks that publishing stops before a unit whose bytes are corrupt, and resumes once they are repaired.
 func (p Place) damaged(t *testing.T) {
 	p.complete(t, 1)
 	unit := p.complete(t, 2)
@@ -191,7 +192,8 @@ func (p Place) damaged(t *testing.T) {
 	p.expect(t, 2)
 }
 
-// rejectedStops publishes the units before a bad row, even within a pack, and the rest once the row is discarded (K8).
+// rejectedStops checks that the units before a bad row are published, even within a pack. The rest must follow once the row is
+// discarded (K8).
 func (p Place) rejectedStops(t *testing.T) {
 	p.complete(t, 1)
 	p.complete(t, 2, "private", 3)
@@ -210,7 +212,7 @@ func (p Place) rejectedStops(t *testing.T) {
 	p.expect(t, 4)
 }
 
-// deadLetters keeps each bad row once, although the first commit dies (K8).
+// deadLetters checks that each bad row is kept exactly once, even though the publisher dies during the first commit (K8).
 func (p Place) deadLetters(t *testing.T) {
 	p.Policy = publish.Policy{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER, Share: 1}
 	p.Complete(t, Rows(`{"id":1}`, `{"id":"x"}`, `{"id":`, `{"id":7,"id":8}`, "\xff", ``, `{"id":2}`))
@@ -223,7 +225,7 @@ func (p Place) deadLetters(t *testing.T) {
 	}
 }
 
-// tooManyRejected counts bad rows in a row across commits (K8).
+// tooManyRejected checks that consecutive bad rows are counted across commits (K8).
 func (p Place) tooManyRejected(t *testing.T) {
 	p.Policy = publish.Policy{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP, InARow: 3, Share: 1}
 	p.Publish(t)
@@ -233,7 +235,7 @@ func (p Place) tooManyRejected(t *testing.T) {
 	p.expect(t, 1)
 }
 
-// unknownField stops the sink even if the job skips bad rows (K9).
+// unknownField checks that an unknown field stops the sink even if the job skips bad rows (K9).
 func (p Place) unknownField(t *testing.T) {
 	p.Policy = publish.Policy{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP, Share: 1}
 	p.Complete(t, Rows(`{"id":1,"colour":"red"}`))

@@ -19,7 +19,8 @@ type (
 	ack        = holdfastv1.SubtaskAck
 )
 
-// checkpointState counts a savepoint as completed once it is written. The error is the cause of a failure.
+// checkpointState returns a checkpoint's state in Flink's terms, and the cause if it failed. A savepoint counts as completed once
+// it is written.
 func checkpointState(c *checkpoint) (string, *holdfastv1.Error) {
 	state, why := coordinator.OperationOf(c)
 	return strings.TrimPrefix(state.String(), "OPERATION_STATUS_"), why
@@ -88,7 +89,7 @@ func externalPath(c *checkpoint) string {
 	return cmp.Or(c.GetSavepointPath(), c.GetExternalPath(), noExternalPath)
 }
 
-// summaryOf returns the statistics of one number over all elements.
+// summaryOf returns summary statistics of the value that `number` extracts from each element.
 func summaryOf[T any](all []T, number func(T) uint64) object {
 	o := object{"min": 0, "max": 0, "avg": 0}
 	numbers, sum := make([]uint64, len(all)), uint64(0)
@@ -109,7 +110,7 @@ func summaryOf[T any](all []T, number func(T) uint64) object {
 	return o
 }
 
-// overAll adds the statistics of all checkpoints, including those that have left the history.
+// overAll adds the statistics of all checkpoints to `summary`, including those that have left the history.
 func overAll(summary object, s *holdfastv1.StatsSummary) object {
 	if s.GetCount() > 0 {
 		summary["min"], summary["max"], summary["avg"] = s.Min, s.Max, s.Sum/s.Count
@@ -117,7 +118,7 @@ func overAll(summary object, s *holdfastv1.StatsSummary) object {
 	return summary
 }
 
-// list returns the history of a job, newest first.
+// list returns the checkpoint history of a job, newest first.
 func (a *API) list(r *http.Request, j *job) (*holdfastv1.ListCheckpointsResponse, error) {
 	return a.jobs.ListCheckpoints(r.Context(), &holdfastv1.ListCheckpointsRequest{Job: j.id()})
 }
@@ -159,7 +160,7 @@ func (a *API) checkpoints(r *http.Request, j *job) (any, error) {
 	}, nil
 }
 
-// restored returns the newest checkpoint from which a subtask was restored, or nil.
+// `restored` returns the newest checkpoint from which a subtask was restored, or nil.
 func (j *job) restored(history []*checkpoint) any {
 	var id uint64
 	for _, s := range j.Subtasks {
@@ -175,7 +176,7 @@ func (j *job) restored(history []*checkpoint) any {
 	return o
 }
 
-// checkpoint returns the checkpoint that {checkpoint} names.
+// checkpoint returns the checkpoint named by the path parameter {checkpoint}.
 func (a *API) checkpoint(r *http.Request, j *job) (*checkpoint, error) {
 	id, err := strconv.ParseUint(r.PathValue("checkpoint"), 10, 64)
 	if err != nil {
@@ -202,8 +203,8 @@ func (a *API) checkpointDetails(r *http.Request, j *job) (any, error) {
 	return o, nil
 }
 
-// parts returns the numbers of a subtask in a checkpoint, or their summaries, as formatted by the function figure. Flink nests both
-// in the same way, but names the field of the snapshot times differently.
+// `parts` returns a subtask's checkpoint statistics, or their summaries, as formatted by `figure`. Flink nests both in the same
+// way, but uses a different field name for the snapshot times.
 func parts(c *checkpoint, timesField string, figure func(func(*ack) uint64) any) object {
 	ms := func(us func(*holdfastv1.SubtaskCheckpointTimes) uint64) any {
 		return figure(func(a *ack) uint64 { return us(a.Times) / 1000 })

@@ -27,7 +27,7 @@ func (a *API) config(r *http.Request) (any, error) {
 	}, err
 }
 
-// allJobs describes the active jobs. Jobs that have ended have only their summary.
+// allJobs returns a full description of each active job, and only a summary of each ended job.
 func (a *API) allJobs(ctx context.Context) ([]*holdfastv1.JobDescription, error) {
 	list, err := a.jobs.List(ctx, &holdfastv1.ListRequest{})
 	if err != nil {
@@ -50,7 +50,7 @@ func (a *API) allJobs(ctx context.Context) ([]*holdfastv1.JobDescription, error)
 	return all, nil
 }
 
-// overview counts workers as task managers. A slot runs one subtask.
+// overview returns the cluster overview. Workers count as task managers, and a slot runs one subtask.
 func (a *API) overview(r *http.Request) (any, error) {
 	all, err := a.allJobs(r.Context())
 	if err != nil {

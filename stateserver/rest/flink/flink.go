@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/rest/httpstatus"
 )
 
-// flinkVersion is the Flink release whose API is served. Tools choose their requests by it.
+// flinkVersion is the Flink release whose API is served. Tools use this version to decide which requests to send.
 const flinkVersion = "2.2.1"
 
 const (
@@ -33,10 +33,10 @@ const (
 	maxJARBytes = 256 << 20
 )
 
-// unknown is Flink's value for a missing time or number.
+// `unknown` is Flink's value for a missing time or number.
 const unknown = -1
 
-// object is a JSON object.
+// `object` is a JSON object.
 type object = map[string]any
 
 // API is an [http.Handler] for requests whose body is an [intake.Body]. It is safe for concurrent use.
@@ -47,7 +47,7 @@ type API struct {
 	mux      *http.ServeMux
 }
 
-// New creates the API on a connection to a node.
+// New creates an API that calls a node over conn.
 func New(conn grpc.ClientConnInterface) *API {
 	a := &API{jobs: holdfastv1.NewJobServiceClient(conn), cluster: holdfastv1.NewClusterServiceClient(conn), mux: http.NewServeMux()}
 	const ofVertex = "GET /jobs/{job}/vertices/{vertex}"
@@ -97,7 +97,7 @@ func New(conn grpc.ClientConnInterface) *API {
 	return a
 }
 
-// handler returns the value of the JSON response, or a gRPC status.
+// A handler returns the value of the JSON response, or a gRPC status.
 type handler func(*http.Request) (any, error)
 
 func (a *API) handle(pattern string, code int, h handler) {
@@ -122,7 +122,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mux.ServeHTTP(w, r)
 }
 
-// unversioned strips /v1 and a trailing slash from a path. Flink accepts paths with and without them.
+// `unversioned` strips /v1 and a trailing slash from a path. Flink accepts paths with and without them.
 func unversioned(path string) string {
 	if rest, ok := strings.CutPrefix(path, "/v1/"); ok {
 		path = rest
@@ -130,12 +130,12 @@ func unversioned(path string) string {
 	return "/" + strings.Trim(path, "/")
 }
 
-// Refuse answers with an error as Flink does.
+// Refuse writes an error response in Flink's format.
 func (*API) Refuse(w http.ResponseWriter, httpStatus int, message string) {
 	refuse(w, httpStatus, message)
 }
 
-// Fail answers with the status of a call as Flink does.
+// Fail writes the status of a failed call as an error response in Flink's format.
 func (*API) Fail(w http.ResponseWriter, err error) {
 	st := status.Convert(err)
 	refuse(w, httpstatus.Of(st), st.Message())
@@ -169,7 +169,7 @@ func invalid(format string, args ...any) error {
 	return status.Errorf(codes.InvalidArgument, format, args...)
 }
 
-// shown shortens text from a request for use in a message.
+// `shown` shortens text from a request for use in a message.
 func shown(text string) string { return failure.Cut(text, failure.MaxShownBytes) }
 
 // readBody decodes a request, which may be empty. As in Flink, an unknown field is an error.
@@ -192,7 +192,7 @@ func readBody(r *http.Request, to any) error {
 	return nil
 }
 
-// hasReason reports whether a call failed for this reason.
+// hasReason reports whether a call failed for the given reason.
 func hasReason(err error, reason holdfastv1.ErrorReason) bool {
 	for _, d := range status.Convert(err).Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok && info.Reason == reasonName(reason) {

@@ -15,9 +15,9 @@ import (
 // job is a job description with its vertices.
 type job struct {
 	*holdfastv1.JobDescription
-	// vertices are in topological order.
+	// `vertices` is in topological order.
 	vertices []*vertex
-	// vertexOf has the vertex of each operator, by uid.
+	// vertexOf maps each operator's uid to its vertex.
 	vertexOf map[string]*vertex
 }
 
@@ -25,7 +25,7 @@ type job struct {
 type vertex struct {
 	id string
 	*jobview.Chain
-	// records has the counters of each subtask, by index. ofSubtasks sets them.
+	// `records` holds the counters of each subtask, by index. ofSubtasks sets them.
 	records map[uint32]records
 }
 
@@ -41,7 +41,7 @@ func newJob(d *holdfastv1.JobDescription) *job {
 	return j
 }
 
-// hexID derives a deterministic id in Flink's format, 16 bytes, from a text.
+// hexID derives a deterministic ID in Flink's 16-byte format from `text`.
 func hexID(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:16])
@@ -82,7 +82,7 @@ func (a *API) describe(ctx context.Context, id string) (*job, error) {
 	return newJob(r.Job), nil
 }
 
-// current describes the job that an id stands for. A rescale gives a job a new id in Holdfast but not in Flink.
+// `current` describes the job that the given ID refers to. A rescale gives a job a new ID in Holdfast but not in Flink.
 func (a *API) current(ctx context.Context, id string) (*job, error) {
 	j, err := a.describe(ctx, id)
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 	scheduled = "SCHEDULED"
 )
 
-// defaultExceptions is how many exceptions Flink shows without maxExceptions.
+// defaultExceptions is how many exceptions Flink shows if the request omits maxExceptions.
 const defaultExceptions = 20
 
 // jobState returns Flink's JobStatus, which includes all of Holdfast's states under the same names.

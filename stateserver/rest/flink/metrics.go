@@ -44,7 +44,7 @@ func (v *vertex) metricsOf(s *holdfastv1.SubtaskDescription) metrics {
 	return m
 }
 
-// listed returns a parameter whose values are separated by commas.
+// `listed` returns the comma-separated values of the named query parameter.
 func listed(r *http.Request, name string) []string {
 	return strings.FieldsFunc(strings.Join(r.URL.Query()[name], ","), func(c rune) bool { return c == ',' })
 }
@@ -67,7 +67,7 @@ func answer[V any](r *http.Request, all map[string]V, show func(V) object) []obj
 	return out
 }
 
-// asText returns a value as Flink sends it.
+// asText formats a value as Flink sends it.
 func asText(value float64) object { return object{"value": strconv.FormatFloat(value, 'f', -1, 64)} }
 
 func (a *API) jobMetrics(r *http.Request, j *job) (any, error) {
@@ -90,7 +90,7 @@ func (a *API) jobMetrics(r *http.Request, j *job) (any, error) {
 	return answer(r, m, asText), nil
 }
 
-// vertexMetrics returns the metrics of each subtask, prefixed with its index and a dot.
+// vertexMetrics returns the metrics of each subtask. Each name is prefixed with the subtask's index and a dot.
 func vertexMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	all := metrics{}
 	for _, s := range v.Subtasks {
@@ -110,7 +110,7 @@ func subtaskMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	return nil, notFound("the vertex has the subtasks 0 to %d, not %q", len(v.Subtasks)-1, shown(r.PathValue("subtask")))
 }
 
-// aggregations are the functions that the parameter agg selects. Each receives at least one value.
+// `aggregations` holds the functions that the query parameter "agg" selects. Each receives at least one value.
 var aggregations = map[string]func([]float64) float64{
 	"min": slices.Min[[]float64], "max": slices.Max[[]float64], "sum": sum, "avg": mean, "skew": skew,
 }
@@ -167,7 +167,7 @@ func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	}), nil
 }
 
-// chosen returns the subtasks in ranges such as 2 and 4-6, or all subtasks if there are no ranges.
+// `chosen` returns the subtasks in ranges such as 2 and 4-6, or all subtasks if there are no ranges.
 func (v *vertex) chosen(ranges []string) ([]*holdfastv1.SubtaskDescription, error) {
 	if len(ranges) == 0 {
 		return v.Subtasks, nil

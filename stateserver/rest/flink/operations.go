@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// These are the states of an operation or a checkpoint. The third state is failed.
+// These are the states of an operation or a checkpoint. The third state is `failed`.
 const (
 	inProgress = "IN_PROGRESS"
 	completed  = "COMPLETED"
@@ -26,7 +26,7 @@ const (
 const (
 	// idDigits is the length of Flink's ids.
 	idDigits = 32
-	// The constant disposed is the id of every disposal, since a disposal finishes before its response is sent.
+	// `disposed` is the id of every disposal, since a disposal finishes before its response is sent.
 	disposed = "00000000000000000000000000000000"
 	// maxTriggers limits how many caller-chosen ids a node remembers.
 	maxTriggers = 1024
@@ -36,12 +36,13 @@ const (
 	pollPause = 100 * time.Millisecond
 )
 
-// triggerID identifies a checkpoint so that any node can find it. It consists of half of the job's id and the checkpoint's id.
+// triggerID returns an ID by which any node can find a checkpoint. The ID consists of half of the job's id, followed by the
+// checkpoint's id.
 func triggerID(jobID string, checkpoint uint64) string {
 	return fmt.Sprintf("%.16s%016x", jobID, checkpoint)
 }
 
-// triggers maps caller-chosen ids to trigger ids. Only the node that received the request has the mapping.
+// `triggers` maps caller-chosen ids to trigger ids. Only the node that received the request has the mapping.
 type triggers struct {
 	mu     sync.Mutex
 	ours   map[chosenID]string
@@ -73,23 +74,23 @@ func (t *triggers) resolve(chosen chosenID) string {
 	return cmp.Or(t.ours[chosen], chosen.id)
 }
 
-// triggerBody has the fields common to all checkpoint and savepoint requests.
+// triggerBody holds the fields common to all checkpoint and savepoint requests.
 type triggerBody struct {
 	// TriggerID makes a request safe to repeat.
 	TriggerID string `json:"triggerId"`
 }
 
-// savepointBody is what savepoints and stop have in common.
+// savepointBody holds the fields common to savepoint and stop requests.
 type savepointBody struct {
 	triggerBody
 	// FormatType has no effect: a savepoint is always canonical.
 	FormatType string `json:"formatType"`
 }
 
-// begun is the response of a call that triggers a checkpoint.
+// `begun` is the response of a call that triggers a checkpoint.
 type begun interface{ GetCheckpointId() uint64 }
 
-// trigger makes such a call, using the caller's id as the request id.
+// trigger makes a call that triggers a checkpoint, using the caller's trigger ID as the request ID.
 func (a *API) trigger(j *job, body triggerBody, call func(requestID string) (begun, error)) (any, error) {
 	chosen := strings.ToLower(body.TriggerID)
 	if _, err := hex.DecodeString(chosen); chosen != "" && (err != nil || len(chosen) != idDigits) {
@@ -182,7 +183,8 @@ func pause(ctx context.Context) error {
 	}
 }
 
-// operation finds the operation that {trigger} names. It belongs to the id that the job had when it was triggered.
+// operation finds the operation named by the path parameter {trigger}. An operation belongs to the ID that its job had at the time
+// of the trigger.
 func (a *API) operation(r *http.Request) (*holdfastv1.GetOperationResponse, error) {
 	j, err := a.describe(r.Context(), r.PathValue("job"))
 	if err != nil {

@@ -23,7 +23,7 @@ const stepWait = time.Minute
 // requirement is a vertex's resource requirement for Flink's adaptive scheduler.
 type requirement struct {
 	Parallelism struct {
-		// Lower and Upper may be unknown, which means 1 and the max parallelism.
+		// Lower and Upper may be `unknown`. Lower then means 1, and Upper means the max parallelism.
 		Lower int64 `json:"lowerBound"`
 		Upper int64 `json:"upperBound"`
 	} `json:"parallelism"`
@@ -54,8 +54,8 @@ func (r requirement) parallelism(o *holdfastv1.Operator) (uint32, error) {
 	return uint32(upper), nil
 }
 
-// wanted returns the parallelism that a request gives each operator, by uid. It may name an operator that was a vertex of its own
-// before a rescale chained it.
+// `wanted` returns the parallelism that a request gives each operator, by uid. The request may name an operator that was a vertex
+// of its own before a rescale chained it.
 func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 	operators := j.Spec.GetOperators()
 	for _, id := range slices.Sorted(maps.Keys(body)) {
@@ -90,8 +90,8 @@ func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 	return to, nil
 }
 
-// nextStep returns a rescale that brings a job closer to the wanted parallelism, or nil if it is reached. Operators that release
-// slots go first.
+// nextStep returns a rescale that brings a job closer to the wanted parallelism, or nil if the job already has that parallelism.
+// Operators that release slots go first.
 func (j *job) nextStep(to map[string]uint32) (step *holdfastv1.RescaleRequest) {
 	for _, o := range j.Spec.GetOperators() {
 		p, ok := to[o.Uid]
@@ -102,7 +102,8 @@ func (j *job) nextStep(to map[string]uint32) (step *holdfastv1.RescaleRequest) {
 	return step
 }
 
-// setRequirements rescales a job. Rescale takes one number, for the job or for one operator, so it may take several steps.
+// setRequirements rescales a job. The Rescale RPC sets only one number, for the job or for one operator, so several calls may be
+// needed.
 func (a *API) setRequirements(r *http.Request, j *job) (any, error) {
 	var body map[string]requirement
 	if err := readBody(r, &body); err != nil {
@@ -139,7 +140,7 @@ func (j *job) parallelisms() string {
 	return strings.Join(all, ", ")
 }
 
-// rescale returns the job once it has the new parallelism. On an error it returns the job unchanged.
+// rescale performs one rescale, and returns the job once it has the new parallelism. On an error it returns the job unchanged.
 func (a *API) rescale(ctx context.Context, j *job, step *holdfastv1.RescaleRequest) (*job, error) {
 	answer, err := a.jobs.Rescale(ctx, step)
 	if err != nil {

@@ -34,11 +34,11 @@ const (
 	scSerializable = 0x02
 )
 
-// maxJavaString keeps a string below the stream's limit of 64 KiB. A byte of UTF-8 takes at most two bytes there.
+// maxJavaString keeps a string below the stream's limit of 64 KiB. A byte of UTF-8 takes at most two bytes in that stream.
 const maxJavaString = 16 << 10
 
-// serializedThrowable returns an org.apache.flink.util.SerializedThrowable with its texts. Fields that the stream omits stay null
-// in Java.
+// serializedThrowable returns a serialized org.apache.flink.util.SerializedThrowable with the given class, message and trace.
+// Fields that the stream omits stay null in Java.
 func serializedThrowable(class, message, trace string) []byte {
 	b := append([]byte(streamHeader), tcObject)
 	b = appendClass(b, "org.apache.flink.util.SerializedThrowable", 7284183123441947635, "fullStringifiedStackTrace", "originalErrorClassName")
@@ -51,7 +51,7 @@ func serializedThrowable(class, message, trace string) []byte {
 	return b
 }
 
-// appendClass describes a class whose fields are strings. Its superclass follows.
+// appendClass appends the descriptor of a class whose fields are strings. The descriptor of the superclass must follow.
 func appendClass(b []byte, name string, serialVersionUID int64, fields ...string) []byte {
 	b = appendUTF(append(b, tcClassDesc), name)
 	b = append(binary.BigEndian.AppendUint64(b, uint64(serialVersionUID)), scSerializable)

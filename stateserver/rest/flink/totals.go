@@ -7,14 +7,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// records counts what a vertex or one of its subtasks has read and written.
+// `records` counts the records that a vertex or one of its subtasks has read and written.
 type records struct {
 	read, written uint64
 	known         bool
 }
 
-// recordsOf adds up the totals of a vertex. Its written records are those that its sinks wrote and those that its operators emitted
-// to other vertices.
+// recordsOf adds up the totals of a vertex. The count of written records covers both the records that the vertex's sinks wrote and
+// those emitted to other vertices.
 func (j *job) recordsOf(v *vertex, totals []*holdfastv1.OperatorTotals) (n records) {
 	writes := map[string]bool{}
 	for _, o := range j.Spec.GetOperators() {
@@ -54,7 +54,7 @@ func (a *API) ofSubtasks(h func(*http.Request, *job, *vertex) (any, error)) hand
 	})
 }
 
-// ioMetrics returns the counters in Flink's form. Nodes have no totals of bytes and times.
+// ioMetrics returns the counters in Flink's form. Nodes keep no totals of bytes or times.
 func (n records) ioMetrics() object {
 	return object{
 		"read-bytes": 0, "read-bytes-complete": false, "write-bytes": 0, "write-bytes-complete": false,

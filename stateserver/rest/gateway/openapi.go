@@ -1,5 +1,5 @@
-// Package gateway has the code that `make proto` generates from the protos and ../routes.yaml: the handlers that turn HTTP requests
-// into calls, and their OpenAPI description.
+// Package gateway contains the code that `make proto` generates from the protos and ../routes.yaml: the handlers that turn HTTP
+// requests into calls, and their OpenAPI description.
 package gateway
 
 import _ "embed" // for OpenAPI

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Of returns the HTTP status of a gRPC status.
+// Of returns the HTTP status code for a gRPC status.
 func Of(st *status.Status) int {
 	switch {
 	case st.Code() == codes.FailedPrecondition: // the request is fine, and may work later

@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 )
 
-// FormatName is the format in a StateSnapshot of the manifest.
+// FormatName is the name of this format in a manifest's StateSnapshot.
 const FormatName = "canonical"
 
 const (
@@ -23,13 +23,13 @@ const (
 	indexEntrySize = 32
 	trailerSize    = 48
 
-	// maxKeyGroups is the limit for an operator, as in Operator.
+	// maxKeyGroups is the maximum number of key groups of an operator, the same as in the Operator message.
 	maxKeyGroups = 32768
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// block is one entry of the index.
+// A `block` is one entry of the index.
 type block struct {
 	state           uint32
 	first, last     uint32 // key groups
@@ -57,7 +57,7 @@ func blockAt(index []byte, i int) block {
 	}
 }
 
-// trailer is the end of a file.
+// `trailer` is the fixed-size record at the end of a file.
 type trailer struct {
 	headerAt, headerLen, indexAt, indexLen uint64
 	headerCRC, indexCRC                    uint32

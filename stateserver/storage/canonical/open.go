@@ -6,14 +6,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// File is a Reader for a handle.
+// File is a Reader for the file that a storage handle refers to.
 type File struct {
 	*Reader
 	at *storage.ReaderAt
 }
 
-// Open reads the trailer, header and index of the file that a handle refers to. Errors name the file. The caller closes it when all its
-// iterators are done.
+// Open reads the trailer, header and index of the file that a handle refers to. Errors name the file. The caller must close the
+// File after it has finished with all the File's iterators.
 func Open(ctx context.Context, s storage.Storage, h storage.Handle) (*File, error) {
 	at, err := storage.OpenAt(ctx, s, h)
 	if err != nil {

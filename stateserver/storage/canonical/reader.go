@@ -83,7 +83,8 @@ func (c *Reader) readTrailer(size int64) (trailer, error) {
 	return t, nil
 }
 
-// check verifies that header, index and trailer are contiguous and end the file. It returns the problem, or "".
+// check verifies that header, index and trailer are contiguous and extend to the end of the file. It returns a description of the
+// problem, or "".
 func (t trailer) check(size int64) string {
 	body := uint64(size - trailerSize)
 	switch {
@@ -98,7 +99,7 @@ func (t trailer) check(size int64) string {
 	return ""
 }
 
-// checkIndex verifies that the blocks are ordered, contiguous, and have the entries that the header lists.
+// checkIndex verifies that the blocks are ordered and contiguous, and contain the entries that the header lists.
 func (c *Reader) checkIndex(end uint64) error {
 	at := uint64(len(magic))
 	entries := make([]uint64, len(c.header.GetStates()))
@@ -147,8 +148,8 @@ func (c *Reader) State(name string) (state int, ok bool) {
 
 func (c *Reader) blocks() int { return len(c.index) / indexEntrySize }
 
-// Scan iterates over the entries of a state in some key groups (end is exclusive),
-// in order. It reads only blocks that may have them.
+// Scan iterates in order over a state's entries in the key groups [keyGroupStart, keyGroupEnd). It reads only the blocks that may
+// contain those entries.
 func (c *Reader) Scan(state int, keyGroupStart, keyGroupEnd uint32) *Iterator {
 	it := &Iterator{c: c, state: uint32(max(0, state)), start: keyGroupStart, end: keyGroupEnd}
 	if state < 0 || state >= len(c.header.GetStates()) {
@@ -161,7 +162,7 @@ func (c *Reader) Scan(state int, keyGroupStart, keyGroupEnd uint32) *Iterator {
 	return it
 }
 
-// readAt reads n bytes, which the caller has checked against the size.
+// readAt reads n bytes at the given offset. The caller must have checked the range against the file size.
 func (c *Reader) readAt(at int64, n uint64) ([]byte, error) {
 	p := make([]byte, n)
 	return p, c.fill(p, at)

@@ -31,8 +31,8 @@ type Writer struct {
 	begun   bool   // an entry has been added
 }
 
-// NewWriter begins a file. The header names the key groups and the states in the
-// order of the file; their entries and bytes are filled in by the writer.
+// NewWriter begins a file. The header names the key groups and the states in the order of the file. The writer fills in each
+// state's entry and byte counts.
 func NewWriter(w io.Writer, header *holdfastv1.SnapshotHeader) (*Writer, error) {
 	h := proto.CloneOf(header)
 	if err := checkHeader(h); err != nil {
@@ -65,8 +65,8 @@ func checkHeader(h *holdfastv1.SnapshotHeader) error {
 	return nil
 }
 
-// Add appends one entry to the state with this index in the header. Entries must be unique and ordered by state, key group and key
-// bytes; otherwise Add returns ErrOrder. The writer retains neither key nor value.
+// Add appends one entry to the state with the given index in the header. Entries must be unique and ordered by state, key group and
+// key bytes; otherwise Add returns ErrOrder. The writer retains neither key nor value.
 func (c *Writer) Add(state int, keyGroup uint32, key, value []byte) error {
 	if c.err != nil {
 		return c.err
@@ -114,13 +114,13 @@ func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 		return nil
 	}
 	if uint32(state) < c.open.state || keyGroup < c.open.last || keyGroup == c.open.last && bytes.Compare(key, c.lastKey) <= 0 {
-		// The keys are not quoted, because a user with the role look can see why a checkpoint failed.
+		// The keys are not quoted, because a user with the `look` role can see why a checkpoint failed.
 		return fmt.Errorf("%w: a key of state %d, key group %d came after one of state %d, key group %d", ErrOrder, state, keyGroup, c.open.state, c.open.last)
 	}
 	return nil
 }
 
-// flush writes the block. It keeps the state and last key group in the field open, where the method check reads them.
+// flush writes the block. It keeps the state and last key group in `open`, where `check` reads them.
 func (c *Writer) flush() {
 	if c.open.entries == 0 {
 		return

@@ -24,7 +24,7 @@ const (
 	stagingSuffix = ".inprogress"
 )
 
-// dataStore implements [storage.DataStore]. No symbolic link leads out of its root.
+// dataStore implements [storage.DataStore]. It never follows a symbolic link out of its root.
 type dataStore struct {
 	root     *os.Root
 	realRoot string // the root's path without links
@@ -101,7 +101,7 @@ func (d *dataStore) Stat(_ context.Context, name string) (storage.DataFile, erro
 	return d.stat(name, false)
 }
 
-// stat describes a file. The flag plain is set if the name is known to have no link.
+// stat describes a file. `plain` is set if the name is known to contain no symbolic link.
 func (d *dataStore) stat(name string, plain bool) (_ storage.DataFile, err error) {
 	target := d.path(name)
 	if !plain {
@@ -140,7 +140,7 @@ func (d *dataStore) Open(_ context.Context, want storage.DataFile, offset int64)
 	return r, nil
 }
 
-// versionReader reads a file, and fails if its version changes.
+// versionReader reads a file, and fails if the file's version changes.
 type versionReader struct {
 	d      *dataStore
 	f      *os.File
@@ -221,7 +221,7 @@ func (d *dataStore) Reveal(_ context.Context, f storage.StagedFile) error {
 	return d.wrap("rename", f.Name, err)
 }
 
-// place durably gives a staged file a name, by linking or renaming it.
+// `place` durably moves a staged file to its final name, by linking or renaming it.
 func (d *dataStore) place(staged, name string, move func(from, to string) error) error {
 	dir := path.Dir(d.path(name))
 	if err := d.makeDir(dir); err != nil {

@@ -1,4 +1,4 @@
-// Package file stores checkpoints on a file system that every node has at the same path: a network mount, or a local disk in a
+// Package file stores checkpoints on a file system that every node mounts at the same path: a network mount, or a local disk in a
 // single-node cluster.
 package file
 
@@ -43,7 +43,7 @@ func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Sto
 func (s Scheme) open(root, dir storage.Location) (*files, error) {
 	rel, _ := dir.Below(root)
 	if root.Path == "" {
-		// Nothing is outside this root, so links may lead anywhere. os.Root would refuse absolute ones.
+		// Nothing is outside this root, so links may lead anywhere. os.Root would refuse absolute links.
 		rel = strings.TrimPrefix(resolve(dir.Path), "/")
 	}
 	handle, err := os.OpenRoot(root.Path + "/")
@@ -76,7 +76,7 @@ func resolve(p string) string {
 	return p
 }
 
-// files is a directory below an os.Root.
+// `files` is a directory below an os.Root.
 type files struct {
 	url     string
 	root    *os.Root
@@ -103,8 +103,8 @@ func (f *files) checkDir(root storage.Location) error {
 	}
 }
 
-// dangling reports whether an element of the directory is a dangling symbolic link. Creating the directory would create the link's
-// target.
+// `dangling` reports whether an element of the directory's path is a dangling symbolic link. Creating the directory would create
+// the link's target.
 func (f *files) dangling() bool {
 	for p := f.at(""); p != "."; p = path.Dir(p) {
 		info, err := f.root.Lstat(p)
@@ -119,13 +119,13 @@ func (f *files) dangling() bool {
 	return false
 }
 
-// escapes detects a path that leaves the root. os.Root exports no error for it.
+// `escapes` reports whether err is caused by a path that leaves the root. os.Root exports no error value for that case.
 func escapes(err error) bool {
 	var pe *fs.PathError
 	return errors.As(err, &pe) && strings.Contains(pe.Err.Error(), "escapes")
 }
 
-// The method at returns the path of a name below the root.
+// `at` returns the path of a name below the root.
 func (f *files) at(name string) string {
 	if p := path.Join(f.dir, name); p != "" {
 		return filepath.FromSlash(p)
@@ -137,7 +137,7 @@ func (f *files) URL() string { return f.url }
 
 func (f *files) Close() error { return f.root.Close() }
 
-// cause strips the path from an error, since the URL already has it.
+// `cause` strips the path from an error, since the URL already contains the path.
 func cause(err error) error {
 	var pe *fs.PathError
 	var le *os.LinkError

@@ -9,8 +9,9 @@ import (
 
 var errLinkLeaves = fmt.Errorf("%w: a symbolic link leads out of the allowed root, or to a name that begins with a dot", fs.ErrPermission)
 
-// withoutLinks returns a name below a root without the symbolic links in the part of it that exists. os.Root would refuse every absolute link, and
-// would follow a relative one into a private directory. Kubernetes links the files of a volume through directories that begin with two dots.
+// withoutLinks resolves the symbolic links in the existing part of `name`, and returns the result relative to the root. os.Root
+// would refuse every absolute link, and would follow a relative one into a private directory. Kubernetes links the files of a
+// volume through directories that begin with two dots.
 func withoutLinks(realRoot, name string) (string, error) {
 	target, err := filepath.EvalSymlinks(filepath.Join(realRoot, name))
 	if err != nil && name != "." { // using the name will report the error

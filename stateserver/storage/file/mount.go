@@ -14,23 +14,23 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// mount is a directory identified by the path of its root. An open handle refers to the directory that the path named when it was
-// opened. If a file system was mounted over it since, or a server was replaced, files would be written where nobody finds them.
-// Each call therefore compares the two, and reopens the root if they differ.
+// A `mount` is a directory identified by the path of its root. An open handle refers to the directory that the path named when the
+// handle was opened. If a file system was mounted over that path since, or a server was replaced, files would be written where
+// nobody finds them. Each call therefore compares the handle with the path, and reopens the root if they differ.
 type mount struct {
 	scheme    Scheme
 	root, dir storage.Location
 
 	mu    sync.Mutex
 	files *files      // nil: to be opened
-	is    fs.FileInfo // identity of the root that files has open
+	is    fs.FileInfo // identity of the root directory that `files` has open
 }
 
-// mountPoints has the root paths that any storage of this process has seen as mount points. An empty directory at such a path is
+// mountPoints holds the root paths that any storage of this process has seen as mount points. An empty directory at such a path is
 // not accepted as a root.
 var mountPoints sync.Map
 
-// The method now returns the directory that the path currently refers to.
+// `now` returns the directory that the path currently refers to.
 func (m *mount) now() (*files, error) {
 	path := m.root.Path + "/"
 	is, err := os.Stat(path)
@@ -54,12 +54,12 @@ func (m *mount) now() (*files, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The old handle is closed together with the last file being written there.
+	// The old handle is closed when the last file that is being written through it is closed.
 	m.files, m.is = f, is
 	return f, nil
 }
 
-// isMounted reports whether a directory is on another file system than its parent.
+// isMounted reports whether a directory is on a different file system from its parent.
 func isMounted(path string, is fs.FileInfo) bool {
 	above, err := os.Stat(path + "..")
 	if err != nil {
@@ -70,7 +70,7 @@ func isMounted(path string, is fs.FileInfo) bool {
 	return ok1 && ok2 && a.Dev != b.Dev
 }
 
-// met inspects the error of a call. After a stale handle, the next call reopens the root.
+// `met` inspects the error of a call. If the error reports a stale handle, the next call reopens the root.
 func (m *mount) met(f *files, err error) error {
 	if errors.Is(err, syscall.ESTALE) {
 		m.mu.Lock()
@@ -93,7 +93,7 @@ func (m *mount) Close() error {
 	return m.files.Close()
 }
 
-// Create begins a file.
+// Create starts writing a file.
 func (m *mount) Create(ctx context.Context, name string) (storage.Writer, error) {
 	f, err := m.now()
 	if err != nil {
@@ -125,7 +125,7 @@ func (w *mountWriter) Commit() error {
 	return w.m.met(w.f, w.Writer.Commit())
 }
 
-// Open reads a range.
+// Open opens a byte range of a file for reading.
 func (m *mount) Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	f, err := m.now()
 	if err != nil {

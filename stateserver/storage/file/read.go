@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Open reads a range.
+// Open opens a byte range of a file for reading.
 func (f *files) Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	if err := f.checkFile("read", name); err != nil {
 		return nil, err
@@ -145,7 +145,7 @@ func (f *files) walk(ctx context.Context, op, dir string, visit func(info storag
 	return nil
 }
 
-// readDir lists one directory. A missing directory is empty.
+// readDir lists one directory. A missing directory is treated as empty.
 func (f *files) readDir(dir string) ([]fs.DirEntry, error) {
 	d, err := f.root.Open(f.at(dir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -192,7 +192,7 @@ func (f *files) DeleteAll(ctx context.Context, dir string) error {
 	return f.wrap("delete", dir, unlessGone(f.syncDir(path.Dir(at))))
 }
 
-// removeAll removes a directory, even while a writer that does not yet know of its replacement adds files.
+// removeAll removes a directory, even while a writer that does not yet know it has been replaced is adding files.
 func (f *files) removeAll(dir string) (err error) {
 	if f.isLink(dir) {
 		return nil
@@ -205,8 +205,8 @@ func (f *files) removeAll(dir string) (err error) {
 	return err
 }
 
-// removeTree removes a directory with its files, and reports whether the directory remains. Symbolic links and hidden files stay,
-// with the directories above them. So does the root, which belongs to the administrator.
+// removeTree removes a directory with its files, and reports whether the directory remains. It keeps symbolic links, hidden files
+// and their parent directories. It also keeps the root, which belongs to the administrator.
 func (f *files) removeTree(dir string) (stays bool, err error) {
 	entries, err := fs.ReadDir(f.root.FS(), dir)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// writer writes next to the file's destination, under a name that listings hide.
+// `writer` writes a temporary file next to the destination, under a name that listings hide.
 type writer struct {
 	ctx        context.Context
 	f          *files
@@ -22,7 +22,7 @@ type writer struct {
 	done       bool
 }
 
-// Create begins a file.
+// Create starts writing a file.
 func (f *files) Create(ctx context.Context, name string) (storage.Writer, error) {
 	if err := f.checkFile("write", name); err != nil {
 		return nil, err
@@ -71,11 +71,12 @@ func (f *files) makeDir(dir string) error {
 	return nil
 }
 
-// sharedByGroup marks a directory in which several users of one group write, as Kubernetes marks the volumes of a pod.
+// sharedByGroup holds the mode bits that mark a directory as shared by the users of one group. Kubernetes sets these bits on the
+// volumes of a pod.
 const sharedByGroup = fs.ModeSetgid | 0o020
 
-// makeMissing creates dir and its missing parents. Below a directory that a group shares, they are group-writable regardless of the
-// umask, because nodes that run as other users write there too.
+// makeMissing creates dir and its missing parents. Below a directory that a group shares, the new directories are group-writable
+// regardless of the umask, because nodes that run as other users write there too.
 func (f *files) makeMissing(dir string) error {
 	_, err := f.root.Stat(dir)
 	if dir == "." || !errors.Is(err, fs.ErrNotExist) {
@@ -101,7 +102,7 @@ func (f *files) isDurable(dir string) bool {
 	return f.durable[dir]
 }
 
-// forget is called when dir is deleted.
+// forget removes a deleted directory from the set of directories that are known to be durable.
 func (f *files) forget(dir string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -135,7 +136,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	return n, w.f.wrap("write", w.name, err)
 }
 
-// Commit syncs, renames, and syncs the directory.
+// Commit syncs the file, renames it, and syncs the directory.
 func (w *writer) Commit() error {
 	if w.done {
 		return w.f.wrap("commit", w.name, os.ErrClosed)
@@ -151,7 +152,7 @@ func (w *writer) Commit() error {
 		err = w.f.root.Rename(w.temp, w.dest)
 	}
 	if err != nil {
-		_ = w.f.root.Remove(w.temp) // best effort: DeleteUnfinished finds it
+		_ = w.f.root.Remove(w.temp) // best effort: DeleteUnfinished removes any leftover
 		return w.f.wrap("commit", w.name, err)
 	}
 	return w.f.wrap("commit", w.name, w.f.syncDir(path.Dir(w.dest)))
@@ -165,7 +166,7 @@ func (w *writer) Abort() error {
 	w.done = true
 	err := errors.Join(w.file.Close(), w.f.root.Remove(w.temp))
 	if errors.Is(err, fs.ErrNotExist) {
-		err = nil // its directory was deleted
+		err = nil // the file's directory was deleted
 	}
 	return w.f.wrap("abort", w.name, err)
 }

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// nameNodeTimeout and dataNodeTimeout limit each read and write. The client takes no contexts, so a silent peer would block it
-	// forever.
+	// nameNodeTimeout and dataNodeTimeout are the timeouts of each read and write. The HDFS client takes no contexts, so a silent
+	// peer would block it forever.
 	nameNodeTimeout = 30 * time.Second
 	dataNodeTimeout = 60 * time.Second
 
@@ -27,8 +27,8 @@ func dial(connect, timeout time.Duration) func(ctx context.Context, network, add
 	}
 }
 
-// conn puts a deadline on each read and write, and closes after an error. Otherwise the client would reuse a connection with an
-// unread response, and mistake that for the response to its next call.
+// `conn` sets a deadline on each read and write, and closes after an error. Otherwise the HDFS client would reuse a connection with
+// an unread response, and mistake that for the response to its next call.
 type conn struct {
 	net.Conn
 	timeout time.Duration

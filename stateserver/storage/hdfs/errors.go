@@ -39,7 +39,7 @@ func (t *tree) error(op, name string, err error) *storage.Error {
 	return e
 }
 
-// kindOf returns the kind of an exception of the name node.
+// kindOf returns the storage error kind for a name node exception.
 func kindOf(exception string) error {
 	name := exception[strings.LastIndexByte(exception, '.')+1:]
 	switch {

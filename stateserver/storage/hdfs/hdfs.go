@@ -31,7 +31,7 @@ type Scheme struct {
 	User string
 }
 
-// Open connects to the name node.
+// Open connects to the name node and returns the storage of dir.
 func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Storage, error) {
 	options, conf, err := s.options(dir.Authority)
 	if err != nil {
@@ -76,7 +76,7 @@ func (s Scheme) options(authority string) (hdfs.ClientOptions, hadoopconf.Hadoop
 	return options, conf, nil
 }
 
-// addresses returns the name nodes of a name service, or the single host.
+// `addresses` returns the name nodes of a name service, or the single host.
 func addresses(conf hadoopconf.HadoopConf, authority string) []string {
 	const key = "dfs.namenode.rpc-address."
 	if a := conf[key+authority]; a != "" {
@@ -110,7 +110,7 @@ func (s Scheme) user() (string, error) {
 	return u.Username, nil
 }
 
-// tree is a directory.
+// `tree` is the storage for one HDFS directory.
 type tree struct {
 	client *hdfs.Client
 	url    string
@@ -120,8 +120,8 @@ type tree struct {
 	blockSize   int64 // of files, in bytes
 }
 
-// prepare fills the client's caches before the client is shared, because it does not lock them. Its encryption cache cannot be
-// filled here.
+// prepare fills the client's caches before the client is shared, because the client does not lock its caches. The encryption cache
+// cannot be filled here.
 func (t *tree) prepare(options hdfs.ClientOptions, conf hadoopconf.HadoopConf) error {
 	defaults, err := t.client.ServerDefaults()
 	if err != nil {
@@ -138,7 +138,7 @@ func (t *tree) prepare(options hdfs.ClientOptions, conf hadoopconf.HadoopConf) e
 	return nil
 }
 
-// sizeOf parses a number in Hadoop's configuration, such as 134217728 or 128m. It returns the given default if there is no number.
+// sizeOf parses a number in Hadoop's configuration, such as 134217728 or 128m. It returns `otherwise` if there is no number.
 func sizeOf(text string, otherwise int64) int64 {
 	text = strings.ToLower(strings.TrimSpace(text))
 	factor := int64(1)
@@ -177,7 +177,7 @@ func (t *tree) URL() string { return t.url }
 
 func (t *tree) Close() error { return t.client.Close() }
 
-// at returns the path of a name.
+// `at` returns the full path of the given name.
 func (t *tree) at(name string) string { return path.Join(t.dir, name) }
 
 func (t *tree) checkFile(op, name string) error {

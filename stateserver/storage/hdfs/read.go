@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Open reads a range.
+// Open opens a byte range of a file for reading.
 func (t *tree) Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	if err := t.checkFile("read", name); err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func (t *tree) walk(ctx context.Context, op, dir string, visit func(info storage
 		for _, e := range entries {
 			name, temporary := path.Join(d, e.Name()), storage.IsUnfinished(e.Name())
 			if storage.IsHidden(e.Name()) {
-				continue // not one of our names, and it could not be deleted by that name
+				continue // Holdfast did not create this hidden file, and its name is not valid for Delete
 			}
 			if e.IsDir() {
 				dirs = append(dirs, name)
@@ -166,8 +166,8 @@ func (t *tree) DeleteAll(ctx context.Context, dir string) error {
 	return t.wrap("delete", dir, err)
 }
 
-// removeTree removes a directory with its files, and reports whether the directory remains. Hidden files stay, with the directories
-// above them. So does the root of the file system.
+// removeTree removes a directory with its files, and reports whether the directory remains. It keeps hidden files and their parent
+// directories. It also keeps the root of the file system.
 func (t *tree) removeTree(dir string) (stays bool, err error) {
 	entries, err := t.client.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -193,7 +193,7 @@ func (t *tree) removeTree(dir string) (stays bool, err error) {
 		stays = stays || kept
 	}
 	if !stays {
-		return false, t.client.RemoveAll(dir) // one call for all of its files
+		return false, t.client.RemoveAll(dir) // one call removes all files in the directory
 	}
 	for _, name := range files {
 		err = errors.Join(err, t.client.RemoveAll(name))

@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// These control the wait for data nodes to report their blocks to the name node.
+// These constants control the wait for data nodes to report their blocks to the name node.
 const (
 	replicatingFirst = 10 * time.Millisecond
 	replicatingMost  = time.Second
 	replicatingLimit = time.Minute
 )
 
-// writer writes next to the file's destination, under a name that listings hide.
+// `writer` writes a temporary file next to the destination, under a name that listings hide.
 type writer struct {
 	ctx        context.Context
 	t          *tree
@@ -31,7 +31,7 @@ type writer struct {
 	done       bool
 }
 
-// Create begins a file.
+// Create starts writing a file.
 func (t *tree) Create(ctx context.Context, name string) (storage.Writer, error) {
 	if err := t.checkFile("write", name); err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	return n, w.t.wrap("write", w.name, err)
 }
 
-// Commit closes and renames.
+// Commit closes the temporary file and renames it.
 func (w *writer) Commit() error {
 	if w.done {
 		return w.t.wrap("commit", w.name, os.ErrClosed)
@@ -76,7 +76,7 @@ func (w *writer) Commit() error {
 		err = w.t.client.Rename(w.temp, w.dest)
 	}
 	if err != nil {
-		_ = w.t.client.Remove(w.temp) // best effort: DeleteUnfinished finds it
+		_ = w.t.client.Remove(w.temp) // best effort: DeleteUnfinished removes any leftover
 	}
 	return w.t.wrap("commit", w.name, err)
 }
@@ -105,7 +105,7 @@ func (w *writer) Abort() error {
 	_ = w.file.Close() // frees the connections; the file is deleted either way
 	err := w.t.client.Remove(w.temp)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = nil // its directory was deleted
+		err = nil // the file's directory was deleted
 	}
 	return w.t.wrap("abort", w.name, err)
 }

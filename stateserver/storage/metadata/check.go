@@ -13,7 +13,7 @@ import (
 // ErrNewer means that a manifest has a format that this release does not know.
 var ErrNewer = errors.New("newer format")
 
-// maxKeyGroups is the limit for an operator.
+// maxKeyGroups is the maximum number of key groups of an operator.
 const maxKeyGroups = 32768
 
 // Check refuses impossible metadata: an unknown kind, a repeated operator, invalid or overlapping key groups, a gap in the output, or a path
@@ -56,7 +56,8 @@ func checkOperator(m *holdfastv1.CheckpointMetadata, o *holdfastv1.OperatorSnaps
 		return fmt.Errorf("its max parallelism is %d, not between 1 and %d", groups, maxKeyGroups)
 	}
 	if parallelism == 0 || parallelism > maxKeyGroups {
-		// The parallelism may exceed the key groups, which for a co-partitioned operator are the partitions of its source.
+		// The parallelism may exceed the number of key groups, which for a co-partitioned operator are the partitions of its
+		// source.
 		return fmt.Errorf("its parallelism is %d, not between 1 and %d", parallelism, maxKeyGroups)
 	}
 	subtasks := slices.SortedFunc(slices.Values(o.GetSubtasks()), func(a, b *holdfastv1.SubtaskSnapshot) int {
@@ -117,7 +118,8 @@ func filesOf(s *holdfastv1.SubtaskSnapshot) (files []*holdfastv1.SnapshotFile) {
 	return files
 }
 
-// checkPlace verifies that a file is where the layout puts it, so that it is deleted only with its owner.
+// checkPlace verifies that a file is where the layout puts it, so that the file is deleted only together with the snapshot that
+// owns it.
 func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) error {
 	if m.GetKind() == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {
 		switch {
@@ -141,7 +143,7 @@ func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) erro
 	return nil
 }
 
-// Files yields each file that a manifest names once, together with the first place that names it.
+// Files returns each file that a manifest lists. A file appears only once, with the first place in the manifest that refers to it.
 func Files(m *holdfastv1.CheckpointMetadata) []File {
 	var files []File
 	seen := map[string]bool{}
@@ -150,7 +152,7 @@ func Files(m *holdfastv1.CheckpointMetadata) []File {
 			for _, f := range filesOf(s) {
 				h, err := storage.HandleOf(f.GetHandle())
 				if err != nil || h.File == nil || seen[h.File.Path] {
-					continue // Check has already refused this
+					continue // Check has already refused invalid handles
 				}
 				seen[h.File.Path] = true
 				files = append(files, File{Handle: *h.File, Shared: f.GetShared(), OperatorUID: o.GetOperator().GetUid(), Subtask: s.GetIndex()})
@@ -172,7 +174,7 @@ func Files(m *holdfastv1.CheckpointMetadata) []File {
 	return files
 }
 
-// File is a file of a manifest.
+// File is a file that a manifest lists.
 type File struct {
 	Handle      storage.FileHandle
 	Shared      bool

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// base returns the directory that the paths in a manifest are relative to. For a checkpoint, whose manifest is in chk-N, that is
+// `base` returns the directory that the paths in a manifest are relative to. For a checkpoint, whose manifest is in chk-N, that is
 // the job's directory. For a savepoint it is the manifest's directory.
 func base(dir string, kind holdfastv1.SnapshotKind) string {
 	if kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {

@@ -16,9 +16,9 @@ import (
 const (
 	magic = "HOLDFAST"
 
-	// formatVersion covers the frame and the meaning of the fields. A manifest has the lowest version that can express it: 2 if a
-	// state has migrations, which prefix its values with versions, or if records were in flight; 3 if lists or maps are stored by
-	// entry; 4 if a sink is gathered or has packs.
+	// formatVersion is the newest version of the framing and of the fields' meaning. A manifest is written with the lowest version
+	// that can express its content: 2 if a state has migrations, which prefix its values with versions, or if records were in
+	// flight; 3 if lists or maps are stored by entry; 4 if a sink is gathered or has packs.
 	formatVersion = 4
 
 	frameSize = len(magic) + 4 + 8 // before the payload
@@ -27,7 +27,7 @@ const (
 	MaxSize = 1 << 30
 )
 
-// Encode returns the bytes of a manifest, or the error of Check.
+// Encode returns the encoded manifest. It fails if [Check] refuses m.
 func Encode(m *holdfastv1.CheckpointMetadata) ([]byte, error) {
 	if err := Check(m); err != nil {
 		return nil, fmt.Errorf("manifest of checkpoint %d: %w", m.GetCheckpointId(), err)

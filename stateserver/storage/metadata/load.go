@@ -23,8 +23,8 @@ type Snapshot struct {
 // Close closes Files.
 func (s *Snapshot) Close() error { return s.Files.Close() }
 
-// Load reads the manifest of a checkpoint or savepoint by the URL of its directory,
-// or of the manifest itself. The caller closes the Snapshot.
+// Load reads the manifest of a checkpoint or savepoint from `url`, which names either the snapshot's directory or the manifest
+// itself. The caller closes the Snapshot.
 func Load(ctx context.Context, r *storage.Registry, url string) (*Snapshot, error) {
 	url = strings.TrimSuffix(strings.TrimSuffix(url, "/"), "/"+storage.MetadataName)
 	s, err := r.Open(ctx, url)
@@ -47,7 +47,7 @@ func Load(ctx context.Context, r *storage.Registry, url string) (*Snapshot, erro
 	return &Snapshot{Metadata: m, Files: s, Dir: dir, SHA256: sum}, nil
 }
 
-// The function above cuts the last element off a URL.
+// `above` splits a URL into its parent and its last element.
 func above(url string) (rest, last string) {
 	i := strings.LastIndexByte(url, '/')
 	return url[:i], url[i+1:]

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Write writes the manifest of the checkpoint or savepoint in dir of s, atomically
-// and last: every file that it names must be committed. For a checkpoint s is the
-// job's directory and dir is chk-N; for a savepoint dir may be "".
+// Write atomically writes the manifest of a checkpoint or savepoint into the directory `dir` of s. Call it last: every file that
+// the manifest lists must already be committed. For a checkpoint, s is the job's directory and `dir` is chk-N. For a savepoint,
+// `dir` may be "".
 func Write(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata) (storage.FileHandle, error) {
 	b, err := Encode(m)
 	if err != nil {
@@ -26,8 +26,8 @@ func Write(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.Che
 	})
 }
 
-// Read reads the manifest in dir of s. It returns storage.ErrNotFound, storage.ErrCorrupt, ErrNewer or an error of the storage; all
-// name the file.
+// Read reads the manifest in the directory `dir` of s. It may return storage.ErrNotFound, storage.ErrCorrupt, ErrNewer or another
+// storage error. Every error names the file.
 func Read(ctx context.Context, s storage.Storage, dir string) (*holdfastv1.CheckpointMetadata, error) {
 	m, _, err := readSum(ctx, s, dir)
 	return m, err
@@ -53,8 +53,8 @@ func readSum(ctx context.Context, s storage.Storage, dir string) (m *holdfastv1.
 	return m, [sha256.Size]byte(b[len(b)-sha256.Size:]), nil
 }
 
-// Base returns the directory to which the paths of the manifest in dir of s are relative. A checkpoint's paths start in the parent directory,
-// so dir must not be "" for a checkpoint.
+// Base returns the directory that the paths in m are relative to. `dir` is the manifest's directory within s. A checkpoint's paths
+// start in the parent directory, so `dir` must not be "" for a checkpoint.
 func Base(s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata) storage.Storage {
 	return storage.Sub(s, base(dir, m.GetKind()))
 }

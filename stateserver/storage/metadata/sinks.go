@@ -56,7 +56,7 @@ func checkSink(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SinkSnapshot) err
 	return nil
 }
 
-// gathered reports whether a sink has one id for all of its subtasks.
+// `gathered` reports whether a sink has one id for all of its subtasks.
 func gathered(s *holdfastv1.SinkSnapshot) bool {
 	_, rest, _ := strings.Cut(s.GetId(), "/")
 	return rest == s.GetOperatorUid()+"/all"
@@ -100,7 +100,7 @@ func checkUnit(m *holdfastv1.CheckpointMetadata, u *holdfastv1.OutputUnit) error
 	return err
 }
 
-// contentsOf returns the parts of a unit, or its one content.
+// contentsOf returns the handles of a unit's parts, or a single handle if the unit has no parts.
 func contentsOf(u *holdfastv1.OutputUnit) (handles []storage.Handle, err error) {
 	if len(u.GetParts()) == 0 {
 		h, err := ContentOf(u)
@@ -124,14 +124,14 @@ func ContentOf(u *holdfastv1.OutputUnit) (storage.Handle, error) {
 	return storage.HandleOf(u.GetContent())
 }
 
-// isShared reports, by its path, whether other checkpoints may refer to a file.
+// isShared reports whether other checkpoints may refer to a file, judging by the file's path.
 func isShared(file string) bool { return strings.HasPrefix(file, storage.SharedDir+"/") }
 
-// outputFiles returns the files of the sinks.
+// outputFiles returns the files that hold the sinks' output.
 func outputFiles(m *holdfastv1.CheckpointMetadata) (files []File) {
 	for _, s := range m.GetSinks() {
 		for _, u := range s.GetUnits() {
-			handles, _ := contentsOf(u) // Check has already refused this
+			handles, _ := contentsOf(u) // Check has already refused invalid handles
 			for _, h := range handles {
 				if h.File == nil {
 					continue

@@ -49,16 +49,16 @@ func (p Problem) String() string {
 	return s
 }
 
-// Report is what Verify found.
+// Report holds the findings of Verify.
 type Report struct {
 	Files    int       // that the manifest names
 	Bytes    int64     // of them
 	Problems []Problem // by path
 }
 
-// Verify reads every file that the manifest in dir of s names, a few at a time, and looks for foreign files next to the manifest. Files that
-// several checkpoints may use (shared, taskowned) never count as foreign. An error means that the verification did not finish, for example
-// because the storage did not answer.
+// Verify reads every file that m lists, a few at a time. It also looks for foreign files in `dir`, the manifest's directory within
+// s. Files that several checkpoints may use (shared, taskowned) never count as foreign. An error means that the verification did
+// not finish, for example because the storage did not answer.
 func Verify(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata) (Report, error) {
 	var r Report
 	if err := Check(m); err != nil {
@@ -131,7 +131,7 @@ func verifyFile(ctx context.Context, s storage.Storage, f File) (*Problem, error
 	return nil, nil
 }
 
-// findForeign lists the files in the manifest's directory that it does not name.
+// findForeign lists the files in the manifest's directory that the manifest does not list.
 func findForeign(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata, files []File) ([]Problem, error) {
 	own := ""
 	if m.GetKind() == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// credentialsTimeout limits requests to a metadata service that may not exist.
+	// credentialsTimeout is the timeout of requests to a metadata service that may not exist.
 	credentialsTimeout = 5 * time.Second
 	// renewAgain is the delay before a failed renewal is retried while the old credentials are valid.
 	renewAgain = 30 * time.Second
@@ -25,17 +25,17 @@ const (
 	lookAgain = 5 * time.Second
 )
 
-// source is a place that may have credentials.
+// A `source` is a place that may supply credentials.
 type source struct {
 	name string
 	credentials.Provider
-	// fixed is set if the credentials never change in this process.
+	// `fixed` is set if the credentials never change in this process.
 	fixed bool
-	// The flag must is set if credentials were configured here, so a failure is an error.
+	// `must` is set if credentials were configured for this source, so that a failure is an error.
 	must bool
 }
 
-// sources returns the credential sources in order of precedence.
+// `sources` returns the credential sources in order of precedence.
 func (c Config) sources() []source {
 	if c.AccessKey != "" {
 		static := &credentials.Static{Value: credentials.Value{
@@ -55,7 +55,7 @@ func (c Config) sources() []source {
 // is assumed not to exist.
 var roleVariables = []string{"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"}
 
-// metadataProxy returns the environment's proxy, except for metadata services, which are never behind one.
+// metadataProxy returns the environment's proxy, except for metadata services, which are never behind a proxy.
 func metadataProxy(r *http.Request) (*url.URL, error) {
 	if ip := net.ParseIP(r.URL.Hostname()); ip != nil && (ip.IsLinkLocalUnicast() || ip.IsPrivate() || ip.IsLoopback()) {
 		return nil, nil
@@ -63,8 +63,9 @@ func metadataProxy(r *http.Request) (*url.URL, error) {
 	return http.ProxyFromEnvironment(r)
 }
 
-// keys implements credentials.Provider. It sticks to the first source that has credentials. If a renewal fails, the old credentials
-// are used until they expire. Roles are renewed long before that, so one lost response does not fail requests.
+// `keys` implements credentials.Provider. It sticks to the first source that has credentials. If a renewal fails, the old
+// credentials are used until they expire. Role credentials are renewed long before they expire, so one lost response does not fail
+// requests.
 type keys struct {
 	sources []source
 	now     func() time.Time
@@ -72,9 +73,9 @@ type keys struct {
 	mu      sync.Mutex
 	from    *source // nil: none had any yet
 	value   credentials.Value
-	renewAt time.Time // set after a failed renewal; if zero, the source in the field from decides
-	// The flag refused is set if the server no longer accepts the current credentials. The field before holds the credentials that
-	// it refused last.
+	renewAt time.Time // set after a failed renewal; if zero, the source in `from` decides when to renew
+	// `refused` is set if the server no longer accepts the current credentials. `before` holds the credentials that the server
+	// refused most recently.
 	refused bool
 	before  credentials.Value
 }
@@ -123,7 +124,7 @@ func (k *keys) find(cc *credentials.CredContext) (credentials.Value, error) {
 	return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 }
 
-// ask asks one source.
+// `ask` requests credentials from one source.
 func ask(cc *credentials.CredContext, s source) (credentials.Value, error) {
 	ctx := context.Background()
 	if cc != nil && cc.Context != nil {
@@ -159,7 +160,7 @@ func (k *keys) IsExpired() bool {
 	}
 }
 
-// refuse notes that the server no longer accepts the credentials. The result renews reports whether new ones may be available.
+// refuse records that the server no longer accepts the credentials. `renews` reports whether new credentials may be available.
 func (k *keys) refuse() (renews bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -170,14 +171,14 @@ func (k *keys) refuse() (renews bool) {
 	return true
 }
 
-// anonymous reports whether requests are unsigned because no source has credentials.
+// `anonymous` reports whether requests are unsigned because no source has credentials.
 func (k *keys) anonymous() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.from == nil
 }
 
-// The method where describes, for use in messages, where the credentials came from or where none were found.
+// `where` describes, for use in messages, where the credentials came from or where none were found.
 func (k *keys) where() string {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -107,7 +107,7 @@ func (d dataStore) Stage(ctx context.Context, name string) (storage.Stager, erro
 	if err != nil {
 		return nil, fmt.Errorf("buffer an upload: %w", err)
 	}
-	if err := os.Remove(f.Name()); err != nil { // without a name, the buffer cannot outlive the process
+	if err := os.Remove(f.Name()); err != nil { // an unlinked buffer file cannot outlive the process
 		return nil, errors.Join(err, f.Close())
 	}
 	return &stager{ctx: ctx, b: d.b, buffer: f, hash: md5.New(), file: storage.StagedFile{Name: name}}, nil
@@ -140,7 +140,7 @@ type stager struct {
 	hash   hash.Hash
 }
 
-// Write cuts the parts at exactly partSize, because Cloudflare R2 requires all but the last to be equal.
+// Write cuts the parts at exactly partSize, because Cloudflare R2 requires all parts but the last to have the same size.
 func (s *stager) Write(p []byte) (written int, err error) {
 	for written < len(p) && err == nil {
 		var n int

@@ -40,7 +40,7 @@ func (b *bucket) wrap(op, name string, err error) error {
 	return e // a network or context error, which may be transient
 }
 
-// The table rows lists the responses that mean more than their status.
+// `rows` lists the error responses that cannot be classified by their HTTP status alone.
 var rows = []struct {
 	codes  []string
 	kind   error
@@ -75,7 +75,7 @@ var rows = []struct {
 
 const badKeys = "look at AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the nodes, or at s3.access-key and s3.secret-key"
 
-// judge classifies a response, and sets the kind and remedy of the error.
+// `judge` classifies a response, and sets the kind and remedy of the error.
 func (b *bucket) judge(e *storage.Error, r minio.ErrorResponse) {
 	if r.Message != "" {
 		e.Err = fmt.Errorf("%s (%s)", r.Message, r.Code)
@@ -83,7 +83,7 @@ func (b *bucket) judge(e *storage.Error, r minio.ErrorResponse) {
 	e.Kind = kindOfStatus(r.StatusCode)
 	switch {
 	case wantsMD5(r):
-		// The next try sends it.
+		// The next try sends the MD5 hash.
 		b.s.md5.Store(true)
 		e.Kind = storage.ErrUnavailable
 		return
@@ -116,7 +116,7 @@ func (b *bucket) fill(remedy string, r minio.ErrorResponse) string {
 	return strings.NewReplacer("{bucket}", b.name, "{url}", b.url, "{region}", region).Replace(remedy)
 }
 
-// kindOfStatus classifies the error codes of servers other than Amazon's by their status. Only some refusals are transient.
+// kindOfStatus classifies an error from a non-Amazon server by its HTTP status. Only some refusals are transient.
 func kindOfStatus(status int) error {
 	switch status {
 	case http.StatusForbidden, http.StatusUnauthorized:
@@ -145,7 +145,7 @@ func wantsMD5(err error) bool {
 	return errors.As(err, &r) && (r.Code == "MissingContentMD5" || r.Code == "InvalidRequest" && strings.Contains(r.Message, "Content-MD5"))
 }
 
-// isCode reports whether err is a response with this code.
+// isCode reports whether err is a response with the given error code.
 func isCode(err error, code string) bool {
 	var r minio.ErrorResponse
 	return errors.As(err, &r) && r.Code == code

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Open reads a range.
+// Open opens a byte range of an object for reading.
 func (b *bucket) Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	if err := b.checkFile("read", name); err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func setRange(opts *minio.GetObjectOptions, offset, length int64) error {
 	}
 }
 
-// openNothing returns an empty range, which S3 cannot express.
+// openNothing returns a reader for an empty range, which an S3 request cannot express.
 func (b *bucket) openNothing(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
 	info, err := b.Stat(ctx, name)
 	if err != nil {
@@ -67,7 +67,7 @@ func (b *bucket) openNothing(ctx context.Context, name string, offset int64) (io
 	return io.NopCloser(bytes.NewReader(nil)), nil
 }
 
-// reader counts bytes, because a response may be shorter than the range.
+// `reader` counts the bytes that it reads, because a response may be shorter than the requested range.
 type reader struct {
 	b    *bucket
 	name string
@@ -170,7 +170,8 @@ func (b *bucket) DeleteAll(ctx context.Context, dir string) error {
 	return errors.Join(append(errs, err)...)
 }
 
-// DeleteUnfinished aborts uploads by their start time, because S3 does not report when the last part arrived.
+// DeleteUnfinished aborts the uploads that started before the given time. It uses the start time because S3 does not report when
+// the last part arrived.
 func (b *bucket) DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error) {
 	if err := b.checkDir("delete unfinished files of", dir); err != nil {
 		return 0, err

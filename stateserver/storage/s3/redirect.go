@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// maxRedirectBody limits how much of a redirect's body is read. It is an error of a few lines.
+// maxRedirectBody limits how much of a redirect's body is read. The body is an error message of a few lines.
 const maxRedirectBody = 64 << 10
 
-// redirects delays a response that redirects an upload until the connection has released the upload's body. The HTTP client closes
-// the body as soon as it sees such a response, while the connection may still be reading it. The S3 client's bodies sign what is
-// read, and are not safe against that race.
+// `redirects` is a transport that delays a response that redirects an upload until the connection has released the upload's body.
+// The HTTP client closes the body as soon as it sees such a response, while the connection may still be reading it. The S3 client's
+// bodies sign the data as it is read, and are not safe against that race.
 type redirects struct {
 	base http.RoundTripper
 }
@@ -32,7 +32,7 @@ func (t redirects) RoundTrip(req *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	contents, err := io.ReadAll(io.LimitReader(resp.Body, maxRedirectBody))
-	_ = resp.Body.Close() // the connection ends here, or has sent everything
+	_ = resp.Body.Close() // this closes the connection, unless it has already sent everything
 	if err != nil {
 		return nil, fmt.Errorf("read a redirect: %w", err)
 	}

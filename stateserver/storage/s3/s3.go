@@ -24,16 +24,16 @@ import (
 type Config struct {
 	// Endpoint is host:port or a URL. TLS is used unless the scheme is http://.
 	Endpoint string
-	// PathStyle puts the bucket into the path, and HostStyle into the host name. With neither, the host name is used for the
-	// servers of Amazon, Google and Alibaba.
+	// PathStyle puts the bucket name into the URL path, and HostStyle puts it into the host name. If neither is set, the host name
+	// is used for the servers of Amazon, Google and Alibaba.
 	PathStyle, HostStyle bool
 	// Region defaults to AWS_REGION or AWS_DEFAULT_REGION, and then to the region that the bucket reports.
 	Region string
 	// AccessKey and SecretKey default to AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, then to ~/.aws/credentials, and then to the
 	// machine's role. SessionToken accompanies temporary keys.
 	AccessKey, SecretKey, SessionToken string
-	// Encryption selects server-side encryption: sse-s3, or sse-kms with KMSKey or the bucket's key. If it is empty or none, the
-	// bucket's setting applies.
+	// Encryption selects server-side encryption: sse-s3, or sse-kms with KMSKey or the bucket's key. If Encryption is empty or
+	// "none", the bucket's setting applies.
 	Encryption, KMSKey string
 	// ACL is the canned ACL of files, as in BucketOwnerFullControl or
 	// bucket-owner-full-control.
@@ -45,7 +45,7 @@ type Config struct {
 const (
 	defaultEndpoint = "s3.amazonaws.com"
 
-	// tries is how often one request is sent. After that, callers that can do so retry the whole file.
+	// `tries` is the maximum number of times that one request is sent. After that, callers retry the whole file if they can.
 	tries = 5
 )
 
@@ -79,7 +79,7 @@ func NewScheme(c Config) (*Scheme, error) {
 	return &Scheme{core: core, keys: keys, put: put, hostStyle: c.HostStyle}, nil
 }
 
-// lookup returns whether the bucket goes into the path or the host name. An IP address has no subdomains.
+// lookup decides whether the bucket name goes into the path or the host name. An IP address has no subdomains.
 func (c Config) lookup(host string) minio.BucketLookupType {
 	name, _, err := net.SplitHostPort(host)
 	if err != nil {
@@ -95,7 +95,7 @@ func (c Config) lookup(host string) minio.BucketLookupType {
 	}
 }
 
-// endpoint splits an endpoint into host:port and whether it has TLS.
+// `endpoint` parses an endpoint. It returns host:port, and whether the endpoint uses TLS.
 func endpoint(s string) (host string, secure bool, err error) {
 	if s == "" {
 		return defaultEndpoint, true, nil
@@ -119,18 +119,18 @@ func (c Config) region() string {
 	return ""
 }
 
-// Scheme is s3://. It is safe for concurrent use.
+// Scheme implements the s3:// scheme. It is safe for concurrent use.
 type Scheme struct {
 	core *minio.Core
 	keys *keys
 	put  minio.PutObjectOptions
 	// hostStyle is set if the configuration says that each bucket has its own host name.
 	hostStyle bool
-	// md5 is set once a bucket has required a hash of each request, as those with Object Lock do.
+	// md5 is set once a bucket has required a hash of each request, as buckets with Object Lock do.
 	md5 atomic.Bool
 }
 
-// Open returns the storage of a bucket and prefix. It sends no request, so a missing bucket shows only on first use.
+// Open returns the storage of a bucket and prefix. It sends no request, so a missing bucket is detected only on first use.
 func (s *Scheme) Open(_ context.Context, _, dir storage.Location) (storage.Storage, error) {
 	if dir.Authority == "" {
 		return nil, fmt.Errorf("%w: directory %s names no bucket; write it as s3://bucket/path", storage.ErrInvalidName, dir)
@@ -141,7 +141,7 @@ func (s *Scheme) Open(_ context.Context, _, dir storage.Location) (storage.Stora
 	return &bucket{core: s.core, s: s, url: dir.String(), name: dir.Authority, prefix: strings.TrimPrefix(dir.Path, "/")}, nil
 }
 
-// bucket is a prefix of a bucket.
+// `bucket` is the storage for one key prefix in an S3 bucket.
 type bucket struct {
 	core   *minio.Core
 	s      *Scheme
@@ -154,7 +154,7 @@ func (b *bucket) URL() string { return b.url }
 
 func (b *bucket) Close() error { return nil }
 
-// key returns the object key of a name. For a directory, that is the prefix without its slash.
+// `key` returns the object key for a name. For a directory, the key is the prefix without its trailing slash.
 func (b *bucket) key(name string) string {
 	switch {
 	case b.prefix == "":
@@ -166,7 +166,7 @@ func (b *bucket) key(name string) string {
 	}
 }
 
-// below returns the prefix of all objects below dir.
+// `below` returns the prefix of all objects below dir.
 func (b *bucket) below(dir string) string {
 	if k := b.key(dir); k != "" {
 		return k + "/"

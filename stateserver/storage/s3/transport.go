@@ -17,7 +17,7 @@ const (
 	dialTimeout = 10 * time.Second
 )
 
-// newTransport returns a transport whose connections end when the server is silent for the timeout. Nothing else limits the time
+// newTransport returns a transport whose connections close when the server is silent for `timeout`. Nothing else limits the time
 // for a response body.
 func newTransport(secure bool, timeout time.Duration) (*http.Transport, error) {
 	t, err := minio.DefaultTransport(secure)
@@ -38,7 +38,7 @@ func newTransport(secure bool, timeout time.Duration) (*http.Transport, error) {
 	return t, nil
 }
 
-// conn puts a deadline on each read and write. A write also extends the deadline of the response.
+// `conn` sets a deadline on each read and write. A write also extends the deadline of the response.
 type conn struct {
 	net.Conn
 	timeout time.Duration

@@ -21,23 +21,23 @@ const (
 	// singlePut is the largest file that is sent in one request. Larger ones use multipart uploads.
 	singlePut = 10 << 20
 
-	// A file that outgrows smallFile moves into one of the buffers.
+	// A file that outgrows smallFile moves into a buffer from the `buffers` pool.
 	smallFile = 1 << 20
 
-	// partSize is the size of a part. With the 10,000 parts that S3 allows, the largest file has 156 GiB.
+	// partSize is the size of a part. With the 10,000 parts that S3 allows, the largest file is 156 GiB.
 	partSize = 16 << 20
 
 	// partsAtOnce is how many parts of each file are uploaded at a time.
 	partsAtOnce = 2
 )
 
-// Each of the buffers holds a file that fits into one request.
+// `buffers` is a pool of buffers, each large enough for a file that fits into one request.
 var buffers = sync.Pool{New: func() any { return new([singlePut]byte) }}
 
-// errGivenUp ends an upload.
+// errGivenUp is the error with which an upload is aborted.
 var errGivenUp = errors.New("the upload was aborted")
 
-// writer buffers the first bytes. Beyond singlePut it streams them into a multipart upload.
+// `writer` buffers the first bytes of a file. Once the file exceeds singlePut, the writer streams it as a multipart upload.
 type writer struct {
 	ctx  context.Context
 	b    *bucket
@@ -50,7 +50,7 @@ type writer struct {
 	ended  chan error       // the upload's result
 }
 
-// Create begins a file. Nothing is sent yet.
+// Create starts writing a file. Nothing is sent yet.
 func (b *bucket) Create(ctx context.Context, name string) (storage.Writer, error) {
 	if err := b.checkFile("write", name); err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	return n, w.b.wrap("write", w.name, err)
 }
 
-// start starts the multipart upload. The next Write, and Commit, return its error.
+// `start` starts the multipart upload. If the upload fails, the next Write and Commit return the error.
 func (w *writer) start() {
 	r, pipe := io.Pipe()
 	w.pipe, w.ended = pipe, make(chan error, 1)
@@ -95,7 +95,7 @@ func (w *writer) start() {
 	}()
 }
 
-// putOptions returns the options for writing every file.
+// putOptions returns the options that apply to every file that is written.
 func (c Config) putOptions() (minio.PutObjectOptions, error) {
 	o := minio.PutObjectOptions{PartSize: partSize, ContentType: "application/octet-stream"}
 	switch strings.ToLower(c.Encryption) {
@@ -148,7 +148,7 @@ func (w *writer) Commit() error {
 		if wantsMD5(err) && !w.b.s.md5.Swap(true) {
 			err = w.putFirst()
 		}
-		if err == nil && w.buffer != nil { // a failed request may still be reading it
+		if err == nil && w.buffer != nil { // a failed request may still be reading the buffer
 			buffers.Put(w.buffer)
 		}
 		w.first, w.buffer = nil, nil

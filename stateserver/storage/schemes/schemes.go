@@ -13,10 +13,10 @@ import (
 
 // Config holds the settings of all storage schemes.
 type Config struct {
-	// AllowedRoots are the URLs of the directories below which jobs and callers may choose theirs.
+	// AllowedRoots are the URLs of the directories below which jobs and callers may place their own directories.
 	AllowedRoots []string
 	S3           config.S3
-	// NoFsync is for tests and benchmarks.
+	// NoFsync skips syncing to disk. It is for tests and benchmarks.
 	NoFsync bool
 }
 

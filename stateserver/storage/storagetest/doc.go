@@ -1,2 +1,2 @@
-// Package storagetest has the test suite that every storage must pass (Run), and a storage that fails on demand (Faulty).
+// Package storagetest provides the test suite that every storage must pass (Run), and a storage that fails on demand (Faulty).
 package storagetest

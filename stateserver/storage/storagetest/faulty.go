@@ -36,26 +36,26 @@ type Fault struct {
 	Op    Op                     // the operation that fails; OpAny means all
 	After int                    // how many such operations succeed first
 	Times int                    // how many then fail; 0 means all until the fault is lifted
-	Err   error                  // their error; if nil, they are only delayed
+	Err   error                  // the error that they return; if nil, they are only delayed
 	Delay time.Duration          // how long each waits before it fails or works
 	Match func(name string) bool // selects the files; nil means all
 }
 
-// Full returns the fault of a full disk.
+// Full returns a fault that simulates a full disk.
 func Full() Fault {
 	return Fault{Op: OpWrite, Err: &storage.Error{
 		Op: "write", URL: "fault:", Kind: storage.ErrNoSpace, Err: errors.New("no space left on device"), Remedy: "free space there",
 	}}
 }
 
-// Outage returns the fault of a storage that does not respond.
+// Outage returns a fault that simulates a storage that does not respond.
 func Outage() Fault {
 	return Fault{Op: OpAny, Err: &storage.Error{
 		Op: "reach", URL: "fault:", Kind: storage.ErrUnavailable, Err: errors.New("connection refused"),
 	}}
 }
 
-// Faulty is a storage with faults. It may be used concurrently.
+// Faulty is a storage into which faults can be injected. It is safe for concurrent use.
 type Faulty struct {
 	storage.Storage
 
@@ -92,14 +92,15 @@ func (f *Faulty) Inject(fault Fault) (lift func()) {
 	}
 }
 
-// Calls returns how many operations of a kind there were.
+// Calls returns how many times the operation `op` was called.
 func (f *Faulty) Calls(op Op) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.calls[op]
 }
 
-// meet counts an operation, waits, and reports whether it fails.
+// `meet` counts an operation and applies any matching faults. It waits for their delay, and returns an error if the operation must
+// fail.
 func (f *Faulty) meet(ctx context.Context, op Op, name string) error {
 	delay, err := f.judge(op, name)
 	if delay > 0 {
@@ -139,7 +140,7 @@ func (f *Faulty) judge(op Op, name string) (delay time.Duration, err error) {
 	return delay, err
 }
 
-// Create begins a file.
+// Create starts writing a file.
 func (f *Faulty) Create(ctx context.Context, name string) (storage.Writer, error) {
 	if err := f.meet(ctx, OpCreate, name); err != nil {
 		return nil, err

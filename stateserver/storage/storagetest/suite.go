@@ -27,7 +27,7 @@ type Config struct {
 	Large int
 }
 
-// The size begun is large enough that every storage has flushed some bytes before Commit.
+// `begun` is a file size so large that every storage flushes some bytes before Commit.
 const begun = 11 << 20
 
 // Run runs the suite that every storage with files must pass.
@@ -294,7 +294,7 @@ func list(t *testing.T, _ Config, s storage.Storage) {
 func deletes(t *testing.T, _ Config, s storage.Storage) {
 	Write(t, s, "d/a", nil)
 	Write(t, s, "d/b", nil)
-	for range 2 { // the second time it is not there
+	for range 2 { // the second time, the file no longer exists
 		if err := s.Delete(t.Context(), "d/a"); err != nil {
 			t.Fatalf("delete: %v", err)
 		}
@@ -321,7 +321,7 @@ func deleteAll(t *testing.T, _ Config, s storage.Storage) {
 			t.Fatalf("delete all: %v", err)
 		}
 	}
-	_ = w.Abort() // it may report that its file is gone
+	_ = w.Abort() // Abort may report that the file is gone
 	wantListed(t, s, "", "chk-10/a", "chk-2/a")
 	if n, err := s.DeleteUnfinished(t.Context(), "chk-1", time.Now().Add(time.Hour)); n != 0 || err != nil {
 		t.Errorf("delete all left %d unfinished files (%v)", n, err)

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// quick is a retry policy with short delays, for tests.
+// `quick` is a retry policy with short delays, for tests.
 var quick = storage.RetryPolicy{Initial: time.Millisecond, Max: 10 * time.Millisecond, Elapsed: 20 * time.Second}
 
-// retries checks that concurrent writes and reads succeed despite intermittent failures.
+// `retries` checks that concurrent writes and reads succeed despite intermittent failures.
 func retries(t *testing.T, _ Config, s storage.Storage) {
 	f := New(s)
 	for _, op := range []Op{OpCreate, OpWrite, OpCommit, OpOpen, OpRead} {
@@ -47,7 +47,7 @@ func retries(t *testing.T, _ Config, s storage.Storage) {
 	t.Run("full", func(t *testing.T) { full(t, s) })
 }
 
-// write writes all of a file.
+// `write` returns a function that writes all of `contents`.
 func write(contents []byte) func(io.Writer) error {
 	return func(w io.Writer) error {
 		_, err := w.Write(contents)
@@ -55,7 +55,7 @@ func write(contents []byte) func(io.Writer) error {
 	}
 }
 
-// resumed checks that a broken read continues at its offset.
+// `resumed` checks that a broken read continues at its offset.
 func resumed(t *testing.T, s storage.Storage) {
 	contents := Contents(5, 500_000)
 	h := Write(t, s, "resumed", contents)
@@ -75,7 +75,7 @@ func resumed(t *testing.T, s storage.Storage) {
 	}
 }
 
-// full checks that a permanent error is not retried, and that a failed write leaves nothing.
+// `full` checks that a permanent error is not retried, and that a failed write leaves nothing.
 func full(t *testing.T, s storage.Storage) {
 	f := New(s)
 	defer f.Inject(Full())()

@@ -47,8 +47,8 @@ func parseGuarantee(text string, checkpoints bool) (sink.DeliveryGuarantee, erro
 	return 0, fmt.Errorf("-delivery-guarantee must be none, at-least-once or exactly-once, got %q", text)
 }
 
-// readProperties reads the properties file that a flag names, in the format that Kafka's tools accept for --consumer.config. Errors
-// never quote the file's content, which may include passwords.
+// readProperties reads the properties file named by a command-line flag, in the format that Kafka's tools accept for
+// --consumer.config. Errors never quote the file's content, which may include passwords.
 func readProperties(flag, file string) (map[string]string, error) {
 	if file == "" {
 		return nil, nil

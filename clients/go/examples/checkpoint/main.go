@@ -109,8 +109,8 @@ func (m *StatefulMapper) FlatMap(record string, out holdfast.Collector[string]) 
 }
 
 // producer returns the sink's properties. The sink shares the brokers' addresses with the source. It also shares the security
-// settings, unless it is exactly-once: the nodes then write, using properties from the job's specification, which must not contain
-// secrets.
+// settings, unless the sink is exactly-once. In that case the nodes do the writing, using properties from the job's specification,
+// which must not contain secrets.
 func (f *flags) producer() kafka.Properties {
 	properties := kafka.Properties{"bootstrap.servers": cmp.Or(f.outputServers, f.bootstrapServers)}
 	for name, value := range f.consumerConfig {
@@ -123,7 +123,7 @@ func (f *flags) producer() kafka.Properties {
 	return properties
 }
 
-// keyed keys the stream. By default all records have the same key, like keyBy((any) -> 1) in Flink.
+// `keyed` partitions the stream by key. By default all records have the same key, like keyBy((any) -> 1) in Flink.
 func (f *flags) keyed(env *holdfast.StreamExecutionEnvironment, records *holdfast.DataStream[string]) holdfast.Stream[string] {
 	record := func(v string) string { return v }
 	switch {

@@ -1,4 +1,4 @@
-// Wordcount counts the words of text files. Words go to the subtask that counts them, in whichever file they are:
+// Wordcount counts the words in text files. Each word is sent to the subtask that counts it, whichever file the word came from:
 //
 //	HOLDFAST_PARALLELISM=4 go run ./clients/go/examples/wordcount README.md docs/*.md
 package main

@@ -34,11 +34,12 @@ type reader struct {
 	decoder *messageformat.Decoder
 	splits  []source.Split
 	log     *slog.Logger
-	// memory is nil outside a node. The flag large is set if the last poll of Kafka has had a large message or row.
+	// `memory` is nil outside a node. `large` is set if the last Kafka poll contained a large message or row.
 	memory *budget.Buffer
 	large  bool
 
-	// These fields hold the last poll of Kafka, the number of its records that are decoded, and the positions after those records.
+	// These fields hold the last batch polled from Kafka, the number of its records decoded so far, and the positions after those
+	// records.
 	polled    source.Batch
 	polledErr error
 	done      int
@@ -51,7 +52,7 @@ func (r *reader) AddSplits(ctx context.Context, splits []source.Split) error {
 	return r.kafkaReader.AddSplits(ctx, splits)
 }
 
-// Positions implements source.Reader. They never pass a record that waits to be decoded.
+// Positions implements source.Reader. The positions never advance past a record that has not been decoded yet.
 func (r *reader) Positions(dst []source.Position) []source.Position {
 	all := r.kafkaReader.Positions(dst)
 	if r.done < r.polled.Len() {
@@ -60,7 +61,7 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 	return all
 }
 
-// Poll implements source.Reader, but waits for as long as the registry is unreachable. Checkpoints do not depend on its return.
+// Poll implements source.Reader, but waits for as long as the registry is unreachable. Checkpoints do not wait for Poll to return.
 func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 	if r.done == r.polled.Len() {
 		r.shrink()
@@ -89,7 +90,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 	return r.polledErr
 }
 
-// shrink gives back the memory of large messages, once all have been decoded.
+// shrink releases the memory reserved for large messages, once all of them have been decoded.
 func (r *reader) shrink() {
 	if r.large && r.memory != nil {
 		r.polled, r.large = source.Batch{}, false
@@ -98,7 +99,7 @@ func (r *reader) shrink() {
 	}
 }
 
-// decodeNext moves the next record to the batch, unless it returns an error.
+// decodeNext decodes the next record and adds it to the batch. On an error, the record is not moved.
 func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	split := r.polled.Split(r.done)
 	record := r.polled.Record(r.done, &r.splits[split])

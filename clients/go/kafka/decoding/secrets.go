@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/settings"
 )
 
-// localSecrets replaces references to secrets by the program's own variables and files.
+// localSecrets resolves secret references from the program's own environment variables and files.
 func localSecrets(properties map[string]string) (map[string]string, error) {
 	return settings.ResolveSecrets(properties, func(kind, name string) (string, error) {
 		if kind == "file" {

@@ -37,8 +37,8 @@ type Option func(*rowSource)
 // WithHTTPClient sets the client for requests to the registry.
 func WithHTTPClient(c *http.Client) Option { return func(s *rowSource) { s.env.HTTP = c } }
 
-// WithSecrets sets the function that replaces the references to secrets in properties. It is called for each request to the registry.
-// By default, ${env:NAME} is a variable of the program and ${file:PATH} is one of its files.
+// WithSecrets sets the function that replaces the references to secrets in properties. That function is called for each request to
+// the registry. By default, ${env:NAME} refers to one of the program's environment variables and ${file:PATH} to one of its files.
 func WithSecrets(resolve func(properties map[string]string) (map[string]string, error)) Option {
 	return func(s *rowSource) { s.env.Resolve = resolve }
 }
@@ -73,10 +73,11 @@ func (s rowSource) Spec() (source.Spec, error) {
 	return spec, err
 }
 
-// HasTimeColumn reports whether the format reads event time from a column, which gives the job event time.
+// HasTimeColumn reports whether the format reads event time from a column. If so, the job uses event time.
 func (s rowSource) HasTimeColumn() bool { return s.err == nil && s.format.EventTime != "" }
 
-// AsTable returns the source for the table of a join. The method of the embedded source would drop the format.
+// AsTable returns the source configured as the table of a join. It overrides the embedded source's AsTable, which would drop the
+// format.
 func (s rowSource) AsTable() source.Source {
 	s.Source = s.Source.AsTable().(*kafka.Source)
 	return s

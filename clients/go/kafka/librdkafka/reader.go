@@ -15,7 +15,7 @@ import (
 // pollWait is how long one poll waits for a first record, in ms.
 const pollWait = 50
 
-// reader implements engine.Reader with librdkafka's events, one for each record.
+// reader implements engine.Reader on top of librdkafka's events. librdkafka delivers one event for each record.
 type reader struct {
 	consumer *kafka.Consumer
 	options  engine.ClientOptions
@@ -115,7 +115,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 	return nil
 }
 
-// handle handles one event of librdkafka.
+// `handle` processes one librdkafka event.
 func (r *reader) handle(b *source.Batch, event kafka.Event) error {
 	switch e := event.(type) {
 	case *kafka.Message:

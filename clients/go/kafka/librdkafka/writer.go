@@ -22,8 +22,8 @@ const (
 	queueRetry = 5 * time.Millisecond
 )
 
-// writer writes the records of one attempt. The attempt's goroutine queues batches, the method send passes their records to
-// librdkafka, and the method reports counts the records that the broker has confirmed.
+// writer writes the records of one attempt. The attempt's goroutine queues batches, the `send` method passes their records to
+// librdkafka, and the `reports` method counts the records that the broker has confirmed.
 type writer struct {
 	*engine.Generations // of records
 	producer            *kafka.Producer
@@ -171,7 +171,7 @@ func (w *writer) message(r *sink.Record) *kafka.Message {
 	return m
 }
 
-// The method reports counts the records that the broker has confirmed, until the producer is closed.
+// `reports` counts the records that the broker has confirmed, until the producer is closed.
 func (w *writer) reports() {
 	defer close(w.reported)
 	var refused *time.Timer // started when a login is rejected

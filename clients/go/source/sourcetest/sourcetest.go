@@ -1,4 +1,4 @@
-// Package sourcetest checks that a source continues correctly from checkpoints. Every source of Holdfast passes it.
+// Package sourcetest checks that a source continues correctly from checkpoints. Every Holdfast source passes these checks.
 package sourcetest
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// Run checks a bounded source whose records have the wanted values, in any order. Some dozens of records are enough.
+// Run checks that a bounded source produces the values in `want`, in any order. A few dozen records are enough.
 //
 // It reads the source with 1, 2 and 3 subtasks. After each poll it takes a checkpoint, and reads the rest from there with another number
 // of subtasks. Then it reads the source once more, with a restart after each record.
@@ -64,7 +64,7 @@ type checkpoint struct {
 	values []string
 }
 
-// job has a reader for each subtask. Split i belongs to reader i modulo the number of readers.
+// `job` holds one reader for each subtask. Split i belongs to reader i modulo the number of readers.
 type job struct {
 	suite
 	from            checkpoint
@@ -91,7 +91,7 @@ func (s suite) start(from checkpoint, subtasks int) *job {
 	return j
 }
 
-// poll polls the next reader, and returns false if all had ended.
+// `poll` polls the next reader. It returns false if all readers have already ended.
 func (j *job) poll(limit int) bool {
 	if len(j.active) == 0 {
 		return false

@@ -1,4 +1,4 @@
-// Package access has the commands whoami, rules, quota, token and certificate.
+// Package access implements the `whoami`, `rules`, `quota`, `token` and `certificate` commands.
 package access
 
 import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"

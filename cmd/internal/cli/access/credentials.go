@@ -66,7 +66,7 @@ func validity(text string) (time.Duration, error) {
 type tokenView struct {
 	Name   string   `json:"name"`
 	Groups []string `json:"groups"`
-	// ID is the beginning of the hash.
+	// ID is a prefix of the token's hash.
 	ID      string    `json:"id"`
 	Expires time.Time `json:"expires,omitzero"`
 	Token   string    `json:"token,omitempty"`
@@ -255,7 +255,7 @@ func (a *Commands) createCertificate(name string, f certificateFlags) error {
 	})
 }
 
-// mayWriteCertificate refuses to overwrite existing files unless replace is set, and always protects the CAs in dir.
+// mayWriteCertificate refuses to overwrite existing files unless `replace` is set. It never allows overwriting the CAs in dir.
 func mayWriteCertificate(out, dir string, replace bool) error {
 	for _, ending := range []string{".crt", ".key"} {
 		old, err := os.Stat(out + ending)
@@ -274,7 +274,7 @@ func mayWriteCertificate(out, dir string, replace bool) error {
 	return nil
 }
 
-// InitDir is where `holdfast init` works without --dir.
+// InitDir is the directory that `holdfast init` uses if --dir is not given.
 const InitDir = "holdfast-cluster"
 
 // initialized returns the TLS directory that `holdfast init` has created. It looks in dir, or else in the current local cluster, or

@@ -78,7 +78,7 @@ func (a *Commands) quotaSetCommand() *cobra.Command {
 	return cmd
 }
 
-// parseLimit reads the value of a flag: nil if it is not given, 0 for "none".
+// parseLimit parses the value of a limit flag. It returns nil if the flag is not given, and 0 for "none".
 func parseLimit(flag, text string) (*uint64, error) {
 	switch {
 	case text == "":
@@ -109,7 +109,7 @@ func (a *Commands) quotaRemoveCommand() *cobra.Command {
 	}
 }
 
-// changeQuota applies a change, unless it is nil, and prints the resulting quotas.
+// changeQuota applies `change` if it is not nil, and prints the resulting quotas.
 func (a *Commands) changeQuota(ctx context.Context, change *holdfastv1.SetQuotaRequest) error {
 	if change != nil {
 		if err := coordinator.CheckSubject(change.Quota.Subject); err != nil {

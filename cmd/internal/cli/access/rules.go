@@ -103,7 +103,7 @@ func grantTable(grants []*holdfastv1.Grant) render.Table {
 	return t
 }
 
-// maxRuleTries is how often a change is retried when others change the rules concurrently.
+// maxRuleTries is how many times a change is retried when others change the rules concurrently.
 const maxRuleTries = 20
 
 // ChangeRules reads the access rules, applies a change, stores the result, and returns the differences.
@@ -203,7 +203,7 @@ func (f *grantFlags) read(cmd *cobra.Command) (roles []holdfastv1.Role, err erro
 		return nil, exit.Errorf(exit.Usage, "--secret cannot be combined with --role, because secrets are granted to jobs")
 	case f.reads+f.writes != "" && len(f.roles) > 0:
 		return nil, exit.Errorf(exit.Usage, "--read and --write cannot be combined with --role, because places are granted to jobs")
-	case cmd.Flags().Changed("jobs") && len(f.jobs) == 0, cmd.Flags().Changed("role") && len(f.roles) == 0: // an empty variable must not mean all
+	case cmd.Flags().Changed("jobs") && len(f.jobs) == 0, cmd.Flags().Changed("role") && len(f.roles) == 0: // an empty shell variable must not select everything
 		return nil, exit.Errorf(exit.Usage, "--jobs and --role must not be empty; --jobs '*' means all jobs")
 	}
 	if ref, ok := strings.CutPrefix(f.secret, "${"); ok { // as a property has it

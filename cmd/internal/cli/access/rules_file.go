@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
 )
 
-// rulesView is the format that `rules list` prints and `rules apply` reads. The latter ignores Revision and NodeGrants.
+// rulesView is the format that `rules list` prints and `rules apply` reads. `rules apply` ignores Revision and NodeGrants.
 type rulesView struct {
 	Revision   uint64       `json:"revision" yaml:"revision"`
 	Grants     []grantView  `json:"grants" yaml:"grants"`

@@ -39,7 +39,7 @@ type startFlags struct {
 	dir, tlsDir      string
 	count, basePort  int
 	roots, dataRoots []string
-	// chosen is set if the command chose dir because the user gave none.
+	// `chosen` is set if the command chose `dir` itself because the user gave no directory.
 	chosen bool
 }
 
@@ -103,7 +103,7 @@ func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
 		}
 		return err
 	}
-	_ = core.AllowData(c, "data") // it may be missing, or hold the cluster itself
+	_ = core.AllowData(c, "data") // the directory may be missing, or may contain the cluster itself
 	if err := core.AllowData(c, f.dataRoots...); err != nil {
 		return err
 	}
@@ -145,8 +145,8 @@ func (a *Commands) tellCurrent(c *nodes.Cluster, notCurrent error) error {
 	return err
 }
 
-// launch starts the named nodes, or all, and does not wait for them. It also returns the
-// allowed roots that are new.
+// launch starts the named nodes, or all nodes if `names` is empty, and does not wait for them. It also returns the newly allowed
+// storage roots.
 func (a *Commands) launch(c *nodes.Cluster, roots []string, names ...string) (started []nodes.Node, added []string, err error) {
 	binary, err := procs.Find("holdfastd", "HOLDFASTD")
 	if err != nil {
@@ -162,7 +162,7 @@ func (a *Commands) launch(c *nodes.Cluster, roots []string, names ...string) (st
 	return started, added, err
 }
 
-// waitServing waits until the nodes serve. If they fail to, newly added roots are not kept.
+// waitServing waits until the nodes serve requests. If they fail to, the newly allowed roots in `added` are not kept.
 func (a *Commands) waitServing(ctx context.Context, c *nodes.Cluster, added []string, names ...string) error {
 	progress := render.StartProgress(a.Stderr, "waiting until the nodes serve")
 	err := c.WaitServing(ctx, servingLimit, names...)
@@ -216,7 +216,7 @@ func viewNodes(c *nodes.Cluster, started []nodes.Node, names []string) []nodeVie
 	return out
 }
 
-// printStarted shows the named nodes, or all.
+// printStarted prints the named nodes, or all nodes if `names` is empty.
 func (a *Commands) printStarted(c *nodes.Cluster, started []nodes.Node, names ...string) error {
 	v := startedView{Dir: c.Dir(), Address: strings.Join(c.Addresses(), ","), Environment: core.TLSEnvironment(c.ClientTLS()), Nodes: viewNodes(c, started, names)}
 	return a.Print(v, func(w io.Writer) error {

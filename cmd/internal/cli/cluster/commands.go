@@ -1,4 +1,4 @@
-// Package cluster has the commands cluster, node, init and snapshot, which set up and administer nodes.
+// Package cluster implements the `cluster`, `node`, `init` and `snapshot` commands, which set up and administer nodes.
 package cluster
 
 import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"

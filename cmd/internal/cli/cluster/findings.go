@@ -14,7 +14,7 @@ import (
 type finding struct {
 	// Level is error (the cluster does not work), warning (the cluster is degraded) or note.
 	Level string `json:"level"`
-	// Code names the kind, for programs.
+	// Code is a machine-readable name for the kind of problem.
 	Code    string `json:"code"`
 	Node    string `json:"node,omitempty"`
 	Message string `json:"message"`
@@ -34,8 +34,8 @@ const farBehind = 20_000
 // agentSilence is how long an agent may be silent before that is reported.
 const agentSilence = 15 * time.Second
 
-// diagnose derives the problems of a cluster from its nodes' answers. answers has the view of each member, or nil if it did not
-// answer.
+// diagnose derives the problems of a cluster from its nodes' answers. `answers` holds each member's view of the cluster, or nil for
+// a member that did not answer.
 func diagnose(v statusView, answers []*holdfastv1.ClusterServiceDescribeResponse) []finding {
 	newest := newestOf(answers)
 	var out []finding
@@ -73,7 +73,7 @@ func newestOf(answers []*holdfastv1.ClusterServiceDescribeResponse) (best *holdf
 	return best
 }
 
-// quorum counts the voters that answer.
+// quorum counts the voters that answer, and returns the resulting findings.
 func quorum(v statusView, newest *holdfastv1.ClusterServiceDescribeResponse) []finding {
 	up, works := map[string]bool{}, false
 	for _, m := range v.Members {
@@ -183,7 +183,7 @@ func printFindings(w io.Writer, findings []finding) error {
 	return nil
 }
 
-// verdict returns the error of `cluster status --check`, which depends on the worst finding.
+// verdict returns the error of `cluster status --check`, based on the most severe finding.
 func verdict(findings []finding) error {
 	worst := ""
 	for _, f := range findings {

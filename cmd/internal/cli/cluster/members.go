@@ -18,11 +18,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// memberLimit bounds a change of the members: a new node may have to load a
-// large snapshot first.
+// memberLimit is the timeout for a membership change. It is long because a new node may have to load a large snapshot first.
 const memberLimit = 10 * time.Minute
 
-// memberChange makes a call of the ClusterService that changes members.
+// memberChange runs f, a ClusterService call that changes the cluster's membership.
 func (a *Commands) memberChange(ctx context.Context, what string, f func(context.Context, holdfastv1.ClusterServiceClient) error) error {
 	return a.WithCluster(what, func(c *connect.Cluster) error {
 		return c.DoWithin(ctx, memberLimit, func(ctx context.Context, conn grpc.ClientConnInterface) error {
@@ -192,7 +191,7 @@ func (a *Commands) nodeRemoveCommand() *cobra.Command {
 		}
 		m, err := a.removeNode(ctx, n.Name, force)
 		if exit.CodeOf(err) == exit.NotFound {
-			// A removal that stopped half way.
+			// An earlier removal stopped halfway.
 			m, err = &holdfastv1.Member{Name: n.Name, PeerAddress: n.PeerAddress, ClientAddress: n.ClientAddress}, nil
 		}
 		if err != nil {
@@ -209,7 +208,7 @@ func (a *Commands) nodeRemoveCommand() *cobra.Command {
 	return cmd
 }
 
-// completeLocalNodes completes the names of the nodes of --dir, or of the current cluster.
+// completeLocalNodes completes node names from the cluster in --dir, or else from the current cluster.
 func completeLocalNodes(dir *string) core.Completion {
 	return func(_ *cobra.Command, args []string, word string) (out []string, _ cobra.ShellCompDirective) {
 		c, err := (&Commands{&core.App{}}).OpenLocal(*dir)

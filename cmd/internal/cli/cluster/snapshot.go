@@ -54,7 +54,7 @@ leader. An existing file is replaced only when the new one is complete and verif
 	return cmd
 }
 
-// saveSnapshot writes the snapshot to a temporary file, and renames that once it is complete.
+// saveSnapshot writes the snapshot to a temporary file, and renames the file once it is complete.
 func (a *Commands) saveSnapshot(ctx context.Context, file string, stale bool) (info raftstore.SnapshotInfo, err error) {
 	tmp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".part-*")
 	if err != nil {

@@ -109,7 +109,7 @@ type memberView struct {
 	CommandsApplied uint64 `json:"commands_applied,omitempty"`
 	Version         string `json:"version,omitempty"`
 	MetricsAddress  string `json:"metrics_address,omitempty"`
-	// The cluster versions that the node has registered to support.
+	// The range of cluster versions that the node has registered as supported.
 	MinClusterVersion uint32 `json:"min_cluster_version,omitempty"`
 	MaxClusterVersion uint32 `json:"max_cluster_version,omitempty"`
 	Error             string `json:"error,omitempty"`
@@ -118,11 +118,11 @@ type memberView struct {
 
 	// dir is the directory of the local cluster.
 	dir string
-	// asked is the address, among those given to the command, at which the node answered.
+	// `asked` is the address at which the node answered. It is one of the addresses given to the command.
 	asked string
-	// elsewhere is set if the node answers at the address in the field asked, but not at ClientAddress.
+	// `elsewhere` is set if the node answers at the `asked` address but not at ClientAddress.
 	elsewhere bool
-	// cutOff is why a request to this node did not reach the leader that it knows.
+	// cutOff is the reason why this node could not forward a request to its leader.
 	cutOff string
 }
 
@@ -159,8 +159,8 @@ func localStatus(ctx context.Context, c *nodes.Cluster, client *grpctls.Client) 
 	return lookAt(ctx, members, client)
 }
 
-// statusByAddress asks the addresses for the members and each member for its
-// own view. It needs no leader.
+// statusByAddress gets the member list from the configured addresses, and then asks each member for its own view. It works without
+// a leader.
 func (a *Commands) statusByAddress(ctx context.Context, c *connect.Cluster) (core.Screen, error) {
 	var answer *holdfastv1.ClusterServiceDescribeResponse
 	err := c.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
@@ -170,7 +170,7 @@ func (a *Commands) statusByAddress(ctx context.Context, c *connect.Cluster) (cor
 	if err != nil {
 		return core.Screen{}, err
 	}
-	// A node that has just started may not have applied yet who the members are.
+	// A node that has just started may not have applied the membership entries yet.
 	views := c.Views(ctx)
 	for _, v := range views {
 		if v.GetClusterId() == answer.GetClusterId() && v.GetAppliedIndex() > answer.GetAppliedIndex() &&
@@ -276,7 +276,7 @@ func describeNode(ctx context.Context, m *memberView, client *grpctls.Client) *h
 	return answer
 }
 
-// ask asks the node at an address for its view, and whether it reaches the leader that it knows.
+// `ask` asks the node at the given address for its view of the cluster, and checks whether the node can reach its leader.
 func (m *memberView) ask(ctx context.Context, address string, client *grpctls.Client) (*holdfastv1.ClusterServiceDescribeResponse, error) {
 	conn, err := connect.Dial(address, client)
 	if err != nil {
@@ -294,8 +294,8 @@ func (m *memberView) ask(ctx context.Context, address string, client *grpctls.Cl
 // leaderLimit is the timeout of a request that a follower forwards to the leader.
 const leaderLimit = 3 * time.Second
 
-// wayToLeader checks that a follower can reach the leader, by asking for a job that does not exist, which only the leader can
-// confirm. It returns the reason if the leader was not reached.
+// wayToLeader checks that a follower can reach the leader. It asks for a nonexistent job, because only the leader can confirm that
+// a job does not exist. If the leader is not reached, wayToLeader returns the reason.
 func wayToLeader(ctx context.Context, conn grpc.ClientConnInterface) string {
 	ctx, cancel := context.WithTimeout(ctx, leaderLimit)
 	defer cancel()

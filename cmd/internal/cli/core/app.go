@@ -1,5 +1,5 @@
-// Package core has what all commands share: the global flags, the choice of a cluster, output formats,
-// help, completion, signals and exit codes.
+// Package core provides the parts that all commands share: the global flags, the choice of a cluster, output formats, help,
+// completion, signals and exit codes.
 package core
 
 import (
@@ -30,7 +30,7 @@ type App struct {
 
 	Addresses   string
 	contextName string
-	// about is the local cluster that a command has opened.
+	// `about` is the local cluster that the command has opened.
 	about    *contexts.Local
 	TLSFlags TLSFlags
 	output   string
@@ -43,14 +43,13 @@ type App struct {
 	Style  render.Style
 	// Command is the name of the running command, as in "holdfast list".
 	Command string
-	// Started is set when a command's own code begins; an error before that
-	// is about the command line.
+	// Started is set when a command's own code begins to run. Any earlier error is a command-line error.
 	Started bool
 	// OnSecondSignal is called when the user interrupts a second time.
 	OnSecondSignal atomic.Pointer[func()]
 }
 
-// Execute runs the command that args name, prints any error, and returns the exit code.
+// Execute runs the command named by `args`, prints any error, and returns the exit code.
 func (a *App) Execute(root *cobra.Command, args []string) (code exit.Code) {
 	defer func() { recovered(a.Stderr, recover(), &code) }()
 	ctx, stop := a.signals()
@@ -89,7 +88,8 @@ func (a *App) Fail(err error) exit.Code {
 const sameSignal = 300 * time.Millisecond
 
 // signals returns a context that ends with the first SIGINT or SIGTERM. A second signal runs OnSecondSignal, or ends the program.
-// Supervisors like timeout(1) signal the process and then its group, so signals within sameSignal count as the first.
+// Supervisors like timeout(1) signal the process and then its group, so signals within sameSignal of the first one count as a
+// single signal.
 func (a *App) signals() (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ch := make(chan os.Signal, 2)
@@ -125,7 +125,8 @@ func (a *App) signals() (context.Context, func()) {
 // action is the body of a command.
 type action func(ctx context.Context, args []string) error
 
-// Do turns an action into a command's RunE. Errors of the action are not usage errors unless they carry that code.
+// Do turns an action into a command's RunE. An error from the action counts as a usage error only if it carries the usage exit
+// code.
 func (a *App) Do(f action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		a.Command = cmd.CommandPath()
@@ -174,7 +175,7 @@ func (a *App) ForJob(ctx context.Context, job string, f func(job string) error) 
 	return err
 }
 
-// Print prints v as JSON or calls table, whichever was asked for.
+// Print prints v as JSON or calls `table`, depending on the requested output format.
 func (a *App) Print(v any, table func(w io.Writer) error) error {
 	if a.Format == render.FormatJSON {
 		return render.JSON(a.Stdout, v)
@@ -189,7 +190,7 @@ func (a *App) Table(w io.Writer, t render.Table) error {
 	return t.Write(w)
 }
 
-// Note prints a remark to stderr, apart from the result.
+// Note prints a remark to stderr, which keeps the remark separate from the command's result.
 func (a *App) Note(format string, args ...any) {
 	fmt.Fprintf(a.Stderr, "holdfast: "+format+"\n", args...)
 }
@@ -234,7 +235,7 @@ func AtLeast(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// Between requires the first least of the named arguments; the others are optional.
+// Between requires the first `least` of the named arguments. The others are optional.
 func Between(least int, names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) >= least && len(args) <= len(names) {
@@ -254,7 +255,7 @@ func usage(cmd *cobra.Command, names []string) error {
 	return exit.Errorf(exit.Usage, "`%s` needs %s; see `%s --help`", cmd.CommandPath(), strings.Join(names, " "), cmd.CommandPath())
 }
 
-// fieldIndent is where the values of the first lines begin.
+// fieldIndent is the column at which field values begin.
 const fieldIndent = 13
 
 // WriteField prints a name and its value, which is wrapped on a terminal.
@@ -263,7 +264,7 @@ func (a *App) WriteField(w io.Writer, name, format string, args ...any) {
 	fmt.Fprintf(w, "%-*s%s\n", fieldIndent, name, render.Wrap(fmt.Sprintf(format, args...), columns, fieldIndent))
 }
 
-// recovered turns a command's panic into one line and an exit code. Package bug handles the panics of its other goroutines.
+// recovered turns a command's panic into one line and an exit code. Package bug handles panics in other goroutines.
 func recovered(stderr io.Writer, value any, code *exit.Code) {
 	if value != nil {
 		bug.Tell(stderr, value)

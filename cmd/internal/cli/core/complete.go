@@ -45,8 +45,8 @@ func (a *App) AskCluster(f func(ctx context.Context, c *connect.Cluster) ([]stri
 	return words, NoFiles
 }
 
-// CompleteJobs completes the first argument with the names of the jobs that the function fits accepts. If the function next is set,
-// it completes the later arguments.
+// CompleteJobs completes the first argument with the names of the jobs whose status `fits` accepts. If `next` is not nil, `next`
+// completes the remaining arguments.
 func (a *App) CompleteJobs(fits func(holdfastv1.JobStatus) bool, next Completion) Completion {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -80,7 +80,7 @@ func NotEnded(s holdfastv1.JobStatus) bool { return !jobs.Ended(s) }
 // Suspended lets CompleteJobs offer the suspended jobs.
 func Suspended(s holdfastv1.JobStatus) bool { return s == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED }
 
-// CompleteCheckpoints completes the ids of a job's checkpoints that fit.
+// CompleteCheckpoints completes the ids of a job's checkpoints. If `retained` is set, it offers only retained checkpoints.
 func (a *App) CompleteCheckpoints(retained bool) Completion {
 	return func(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {

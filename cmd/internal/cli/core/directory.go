@@ -31,7 +31,7 @@ func (f *DirectoryFlags) Path() string {
 	return ""
 }
 
-// Kind returns "savepoint" or "checkpoint", whichever the path names.
+// Kind returns "savepoint" or "checkpoint", depending on which flag gave the path.
 func (f *DirectoryFlags) Kind() string {
 	if f.Savepoint != "" {
 		return "savepoint"

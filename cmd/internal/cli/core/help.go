@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
-// usageTemplate is the help of a command below its first paragraphs. Flags that every
-// command has, and exit codes, are in `holdfast help flags`.
+// usageTemplate renders the part of a command's help that follows the description. Global flags and exit codes are documented in
+// `holdfast help flags` instead.
 const usageTemplate = `Usage:
 {{- if .HasAvailableSubCommands}}
   {{.CommandPath}} COMMAND{{else}}
@@ -42,7 +42,7 @@ Topics, as in ` + "`holdfast help flags`" + `:{{range .Commands}}{{if .IsAdditio
 	"`holdfast help flags` shows the flags of all commands, and the exit codes." + `
 `
 
-// helpTemplate begins with what the command does.
+// helpTemplate renders a command's help, starting with a description of the command.
 const helpTemplate = `{{.Short}}.
 {{- with .Long}}
 

@@ -47,7 +47,8 @@ func localOf(c *nodes.Cluster) *contexts.Local {
 	return l
 }
 
-// StartDir returns the directory for `cluster start` without --dir: the current cluster's, or else the user's default.
+// StartDir returns the directory that `cluster start` uses if --dir is not given. This is the current cluster's directory, or else
+// the user's default directory.
 func StartDir() (string, error) {
 	l, err := contexts.LoadLocal()
 	if err == nil && l != nil {
@@ -84,7 +85,7 @@ func (a *App) MakeCurrent(c *nodes.Cluster) error {
 	return nil
 }
 
-// isCurrent reports whether a cluster is the current one of this machine.
+// isCurrent reports whether c is the current cluster on this machine.
 func isCurrent(c *nodes.Cluster) bool {
 	l, err := contexts.LoadLocal()
 	return err == nil && l != nil && l.Dir == c.Dir()
@@ -120,8 +121,8 @@ func (a *App) LeaveCurrent(c *nodes.Cluster) error {
 	return nil
 }
 
-// AllowRoots lets a cluster's nodes use the storage roots from the environment, the configuration file and --allowed-root,
-// also at later starts. It returns the roots that are new.
+// AllowRoots lets a cluster's nodes use the storage roots from the environment, the configuration file and --allowed-root. The
+// permission persists across restarts. AllowRoots returns the newly added roots.
 func AllowRoots(c *nodes.Cluster, given []string) (added []string, err error) {
 	var roots []string
 	// The nodes report any error in the configuration when they start.
@@ -146,7 +147,7 @@ func DataRootFlag(cmd *cobra.Command, roots *[]string) {
 	cmd.Flags().StringArrayVar(roots, "data-root", nil, "path or URL of another `directory` in which jobs may read and write files; may be repeated")
 }
 
-// AllowData lets a cluster's jobs use the files below the given paths and URLs, also at later starts.
+// AllowData lets a cluster's jobs use the files below the given paths and URLs. The permission persists across restarts.
 func AllowData(c *nodes.Cluster, given ...string) error {
 	for _, g := range given {
 		url, err := rootURL("--data-root", g)
@@ -182,7 +183,7 @@ func rootURL(flag, given string) (string, error) {
 	return "file://" + path, nil
 }
 
-// LocalCluster returns the current local cluster if it is the command's target, however the target was named.
+// LocalCluster returns the current local cluster if it is the command's target, regardless of how the target was specified.
 func (t Target) LocalCluster() *contexts.Local {
 	if t.Local != nil {
 		return t.Local

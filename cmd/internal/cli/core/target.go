@@ -18,7 +18,7 @@ const (
 	ContextVariable = "HOLDFAST_CONTEXT"
 )
 
-// ClusterOrder is the help about which cluster a command uses.
+// ClusterOrder is the help text that explains which cluster a command uses.
 const ClusterOrder = `A command uses the cluster named by the first of these that is set:
 
   1. --address
@@ -38,7 +38,7 @@ local cluster or 127.0.0.1:7070. It never follows a context.`
 // Target is the cluster that a command uses, and the setting that chose it.
 type Target struct {
 	Addresses []string
-	// Origin is where the addresses came from, for errors.
+	// Origin says where the addresses came from. It is used in error messages.
 	Origin string
 	// Context is the name of the context that supplied the addresses, or "".
 	Context string

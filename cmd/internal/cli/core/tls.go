@@ -20,7 +20,7 @@ type TLSFlags struct {
 // TokenFlags give the token that identifies the caller to the nodes.
 type TokenFlags struct{ Value, File string }
 
-// over returns the token from the flags, or else from the context, or else from the environment.
+// `over` returns the token from the flags, or else from the context, or else from the environment.
 func (f TokenFlags) over(c contexts.Context) grpctls.Token {
 	switch {
 	case f != TokenFlags{}:

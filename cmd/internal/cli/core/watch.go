@@ -35,8 +35,8 @@ type Screen struct {
 	Last bool
 }
 
-// ShowOrWatch prints one screen, or with --watch every screen that differs from the previous one. It refreshes whenever the channel
-// changes delivers a value, or periodically if that channel is nil.
+// ShowOrWatch prints one screen, or with --watch every screen that differs from the previous one. It refreshes whenever `changes`
+// delivers a value, or periodically if `changes` is nil.
 func (a *App) ShowOrWatch(ctx context.Context, watch bool, changes <-chan struct{}, look func(context.Context) (Screen, error)) error {
 	first, err := look(ctx)
 	if err != nil {
@@ -85,7 +85,7 @@ type watcher struct {
 	app    *App
 	redraw bool
 	before []byte
-	// silent is the connection problem that was reported last.
+	// `silent` is the most recently reported connection problem.
 	silent string
 }
 
@@ -120,7 +120,7 @@ func (w *watcher) draw(text []byte, first bool) {
 	if first {
 		clear = "\x1b[2J"
 	}
-	// Two rows are above the text, and one stays free for what follows Ctrl-C.
+	// Two rows are above the text, and one stays free for the output that follows Ctrl-C.
 	const around = 3
 	columns, rows := render.Size(w.app.Stdout)
 	shown, left := render.Head(string(text), columns, rows-around)
@@ -142,8 +142,7 @@ func (w *watcher) trouble(e *exit.Error) {
 	w.app.Note("%s; trying again", e)
 }
 
-// jobChanges signals changes of a job until ctx ends. It uses the job's Watch stream, and reopens it on another node when it
-// breaks.
+// jobChanges signals changes of a job until ctx ends. It uses the job's Watch stream, and reopens a broken stream on another node.
 func jobChanges(ctx context.Context, c *connect.Cluster, job string) <-chan struct{} {
 	changes := make(chan struct{}, 1)
 	bug.Go(func() {

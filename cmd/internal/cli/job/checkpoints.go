@@ -207,7 +207,7 @@ func (a *Commands) writeSubtaskSummary(w io.Writer, list []view.SubtaskAck) erro
 	return a.Table(w, t)
 }
 
-// millis formats a measured time, or nil for one that was not measured.
+// millis formats a duration in milliseconds. `ms` is nil if the duration was not measured.
 func millis(ms *float64) string {
 	switch {
 	case ms == nil:

@@ -1,4 +1,4 @@
-// Package job has the commands list, describe, stop, cancel, rescale, savepoint and the other commands that act on a job.
+// Package job implements `list`, `describe`, `stop`, `cancel`, `rescale`, `savepoint` and the other commands that act on a job.
 package job
 
 import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"

@@ -197,7 +197,7 @@ func descriptionTables(v descriptionView) []render.Table {
 	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), functionTable(v.Functions), processTable(v), subtasks, sizes, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
 }
 
-// limit formats the size limit of a state, with its usage once that reaches 80 %.
+// `limit` formats the size limit of a state. It includes the usage once the usage reaches 80%.
 func (z stateSizeView) limit() string {
 	text := bytesize.Format(z.LimitBytes)
 	if z.LimitBytes > 0 && z.Bytes*5 > z.LimitBytes*4 {
@@ -219,7 +219,7 @@ func (v descriptionView) failures() (failed, lost []exceptionView) {
 	return failed, lost
 }
 
-// attempt returns the number of a subtask's attempt, from 1. The log identifies attempts by index, and the exceptions hold the
+// attempt returns the 1-based number of a subtask's attempt. The log identifies attempts by index, and the exceptions hold the
 // indexes of earlier ones. If older exceptions have been dropped, the number is a lower bound.
 func (v descriptionView) attempt(uid string, subtask uint32, index uint64) string {
 	if index == 0 {

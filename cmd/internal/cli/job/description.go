@@ -72,7 +72,7 @@ type operatorView struct {
 	// TopicPattern is set instead of Topics if the source selects its topics by a pattern.
 	TopicPattern string            `json:"topic_pattern,omitempty"`
 	States       map[string]string `json:"states,omitempty"`
-	// OperatorStates lists the states without a key.
+	// OperatorStates lists the non-keyed states.
 	OperatorStates map[string]string `json:"operator_states,omitempty"`
 
 	countsBytes bool
@@ -90,7 +90,7 @@ type descriptionView struct {
 	Exceptions           []exceptionView `json:"exceptions,omitempty"`
 	CheckpointCounts     view.Counts     `json:"checkpoint_counts"`
 	StandbySlots         uint32          `json:"standby_slots"`
-	// Progress is how much of its files a bounded job has read.
+	// Progress says how much of the input files a bounded job has read.
 	Progress string `json:"progress,omitempty"`
 	// WaitsFor says what the job needs from its programs before it can run.
 	WaitsFor string `json:"waits_for,omitempty"`
@@ -103,17 +103,17 @@ type descriptionView struct {
 	Functions    []jobview.Function    `json:"functions,omitempty"`
 	SlowFunction *jobview.Function     `json:"slow_function,omitempty"`
 	Processes    []*holdfastv1.Process `json:"processes,omitempty"`
-	// Generations are the versions of its program, oldest first.
+	// Generations lists the versions of the job's program, oldest first.
 	Generations []generationView `json:"generations,omitempty"`
 	Locked      bool             `json:"locked,omitempty"`
-	// Totals are by operator, since the first generation began.
+	// Totals holds each operator's totals since the first generation began.
 	Totals []totalsView `json:"totals,omitempty"`
 	// Owner is the user whose quotas the job counts against. Usage shows how much of each quota is in use.
 	Owner string       `json:"owner,omitempty"`
 	Usage []view.Usage `json:"usage,omitempty"`
 
-	// These fields appear only in the table output: whether no process works on the job, its restarts excluding those after a stop,
-	// and its records per second.
+	// These fields appear only in the table output. They hold whether the job is waiting for a process, the number of restarts that
+	// did not follow a stop, and the number of records per second.
 	waits    bool
 	restarts uint64
 	rate     string
@@ -194,7 +194,7 @@ func stateList(states map[string]string) string {
 	return strings.Join(parts, ", ")
 }
 
-// strategyText returns a restart strategy in the words of the configuration.
+// strategyText formats a restart strategy using the terms of the configuration.
 func strategyText(r *holdfastv1.RestartStrategy) string {
 	ms := view.DurationText
 	switch s := r.GetStrategy().(type) {

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// exceptionsShown is how many exceptions `describe` shows without being asked.
+	// exceptionsShown is the number of exceptions that `describe` shows by default.
 	exceptionsShown = 5
-	// exceptionsKept is how many the cluster keeps.
+	// exceptionsKept is the number of exceptions that the cluster keeps.
 	exceptionsKept = coordinator.MaxExceptions
 )
 
@@ -52,7 +52,7 @@ func viewExceptions(records []*holdfastv1.ExceptionRecord) (out []exceptionView)
 	return out
 }
 
-// without returns the error without one metadata key, which is shown separately.
+// `without` returns the error with the given metadata key removed, because that key is shown separately.
 func without(e *view.Error, key string) *view.Error {
 	c := *e
 	c.Metadata = nil
@@ -67,7 +67,7 @@ func without(e *view.Error, key string) *view.Error {
 	return &c
 }
 
-// subtask returns the name of the subtask; a failure of the whole job has none.
+// `subtask` returns the name of the failed subtask. A failure of the whole job has no subtask.
 func (e exceptionView) subtask() string {
 	if e.OperatorUID == "" {
 		return "the job"

@@ -15,11 +15,11 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// flowView is the flow through the subtasks of a chain, with the times and hot keys of the busiest one.
+// flowView describes the record flow through the subtasks of a chain. The times and hot keys come from the busiest subtask.
 type flowView struct {
 	OperatorUID string `json:"operator_uid"`
 	subtaskFlowView
-	// SlowestSubtask is the busiest one; absent if no subtask measures its times.
+	// SlowestSubtask is the index of the busiest subtask. It is absent if no subtask measures its times.
 	SlowestSubtask *uint32 `json:"slowest_subtask,omitempty"`
 }
 
@@ -34,11 +34,12 @@ type subtaskFlowView struct {
 	Idle          *uint32      `json:"idle_ms_per_second,omitempty"`
 	Backpressured *uint32      `json:"backpressured_ms_per_second,omitempty"`
 	HotKeys       []hotKeyView `json:"hot_keys,omitempty"`
-	// WatermarkMs is the highest int64 at the end of time, and absent while it is unknown.
+	// WatermarkMs is the watermark, or the maximum int64 once event time has ended. It is absent while the watermark is unknown.
 	WatermarkMs *int64 `json:"watermark_ms,omitempty"`
-	// DataTimeMs is the time that the records alone have reached, if it is below the watermark.
+	// DataTimeMs is the event time derived from the records alone. It is set only if it is below the watermark.
 	DataTimeMs *int64 `json:"data_time_ms,omitempty"`
-	// HeldBackBy is a split as topic-partition, or another subtask as operator (index).
+	// HeldBackBy names the input that holds the watermark back: a split, as "topic-partition", or another subtask, as "operator
+	// (index)".
 	HeldBackBy  string `json:"held_back_by,omitempty"`
 	LateRecords uint64 `json:"late_records,omitempty"`
 }
@@ -71,7 +72,8 @@ func viewChains(g jobview.Graph, keyTypes map[string]string) (out []flowView) {
 	return out
 }
 
-// eventTime describes the event time at the ends of a job and what holds it back, or returns "" if it is unknown.
+// eventTime describes the event time at a job's last operators, and the input that holds event time back. It returns "" if the
+// event time is unknown.
 func eventTime(g jobview.Graph, now time.Time) string {
 	t := g.Total().Time
 	switch {
@@ -92,10 +94,10 @@ func eventTime(g jobview.Graph, now time.Time) string {
 	return text
 }
 
-// hotKeyView is a key that many records of a subtask have. A long key is truncated.
+// hotKeyView is a key that occurs in many of a subtask's records. A long key is truncated.
 type hotKeyView struct {
 	Key any `json:"key"`
-	// Percent is its share of the records that came by key.
+	// Percent is the key's share of the subtask's keyed input records.
 	Percent uint32 `json:"percent"`
 }
 

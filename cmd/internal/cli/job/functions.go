@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// shownMs is the minimum time per second for a function to be listed.
+// shownMs is the minimum time that a function must take to be listed, in milliseconds per second.
 const shownMs = 10
 
 // writeSlowest names the function that takes most of a subtask's time, or else the chain that others wait for.

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// generationView is one version of a program under the name of a job.
+// generationView describes one version of the program that runs under a job's name.
 type generationView struct {
 	Number  uint32 `json:"number"`
 	JobID   string `json:"job_id"`
@@ -51,7 +51,7 @@ func viewGenerations(list []*holdfastv1.Generation) (out []generationView) {
 	return out
 }
 
-// generationTable returns the history of a job that has one.
+// generationTable returns a table of the job's generations, for a job that has a history.
 func generationTable(list []generationView) render.Table {
 	t := render.Table{Header: []string{"GENERATION", "STATUS", "RELEASE", "BEGAN", "FROM", "WITHOUT OUTPUT", "WHAT"}, Spare: []string{"RELEASE"}}
 	if len(list) < 2 {
@@ -164,7 +164,7 @@ func hasWorked(g *holdfastv1.Generation) bool {
 		(reason == holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED || reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED)
 }
 
-// givenUp lists the states that the earlier specification has and the current one lacks.
+// givenUp lists the states that the earlier specification declares and the current one does not.
 func givenUp(was, now *holdfastv1.JobSpec) (gone []string) {
 	there := map[string]bool{}
 	for _, s := range stateNames(now) {

@@ -89,7 +89,7 @@ type listedJob struct {
 	shown    string
 	restarts uint64
 	ended    bool
-	reason   string // set for a job that needs the user's attention
+	reason   string // set if the job needs the user's attention
 }
 
 func (a *Commands) lookAtJobs(ctx context.Context, c *connect.Cluster, f listFlags) (core.Screen, error) {
@@ -199,7 +199,7 @@ func figure[N int64 | float64](format string, n *N) string {
 	return fmt.Sprintf(format, *n)
 }
 
-// newestOfEach leaves out the earlier jobs of a name that has been used again.
+// newestOfEach keeps only the newest job of each name.
 func newestOfEach(list []listedJob) []listedJob {
 	newest := map[string]string{}
 	for _, j := range list {

@@ -29,7 +29,7 @@ type metricView struct {
 	Value any     `json:"value"`
 	Min   float64 `json:"min"`
 	Max   float64 `json:"max"`
-	// The rest is set for a histogram.
+	// The remaining fields are set only for a histogram.
 	Sum *float64 `json:"sum,omitempty"`
 	P50 *float64 `json:"p50,omitempty"`
 	P95 *float64 `json:"p95,omitempty"`

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// rateWindow is how far back a rate looks: several checkpoints of most jobs.
+// rateWindow is the period over which a rate is measured. For most jobs it spans several checkpoints.
 const rateWindow = 10 * time.Second
 
 // rateMeter estimates how many records a job reads per second, from the positions of its checkpoints.
@@ -20,7 +20,7 @@ type rateSample struct {
 	offsets    int64
 }
 
-// look adds a description as a sample, and returns the rate, or "" if it is unknown.
+// `look` records the given description as a sample. It returns the rate, or "" if the rate is unknown.
 func (m *rateMeter) look(v descriptionView) string {
 	now := time.Now
 	if m.now != nil {
@@ -37,7 +37,7 @@ func (m *rateMeter) look(v descriptionView) string {
 		}
 	}
 	if n := len(m.samples); n > 0 && s.offsets < m.samples[n-1].offsets {
-		m.samples = nil // it began again from an earlier checkpoint
+		m.samples = nil // the job restarted from an earlier checkpoint
 	}
 	if n := len(m.samples); n == 0 || m.samples[n-1].checkpoint != s.checkpoint {
 		m.samples = append(m.samples, s)

@@ -98,7 +98,7 @@ func (a *Commands) rescale(ctx context.Context, r *holdfastv1.RescaleRequest) er
 	return a.Print(v, v.write)
 }
 
-// awaitRescaled waits until a job that is rescaled works again.
+// awaitRescaled waits until a rescaled job is running again.
 func awaitRescaled(ctx context.Context, c *connect.Cluster, id string) (bool, error) {
 	missing := time.Time{}
 	for end := time.Now().Add(rescaleWait); time.Now().Before(end); {

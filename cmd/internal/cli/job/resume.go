@@ -38,7 +38,7 @@ partitions than it reads.`,
 	return cmd
 }
 
-// change makes a call that changes a job and prints the job's new status.
+// `change` runs `call`, an RPC that changes a job, and prints the job's new status.
 func (a *Commands) change(ctx context.Context, doing, job string, call func(context.Context, holdfastv1.JobServiceClient) (holdfastv1.JobStatus, error)) error {
 	var status holdfastv1.JobStatus
 	err := a.WithCluster(doing+" the job", func(c *connect.Cluster) (err error) {

@@ -76,7 +76,7 @@ func savepointDirectory(ctx context.Context, c *connect.Cluster, t core.Target, 
 	return local.SavepointDir(), nil
 }
 
-// second returns the second argument, or "".
+// `second` returns the second argument, or "" if there is none.
 func second(args []string) string {
 	if len(args) < 2 {
 		return ""
@@ -90,7 +90,7 @@ type savepointView struct {
 	CheckpointID uint64 `json:"checkpoint_id"`
 	Path         string `json:"path"`
 	DurationMs   int64  `json:"duration_ms"`
-	// CheckpointAgeMs is set where the savepoint has the state of an older checkpoint.
+	// CheckpointAgeMs is set if the savepoint contains the state of an older checkpoint.
 	CheckpointAgeMs int64 `json:"checkpoint_age_ms,omitempty"`
 	// Status is the job's status after stop or cancel.
 	Status string `json:"status,omitempty"`
@@ -153,7 +153,7 @@ func (a *Commands) noteAge(v *savepointView, c *holdfastv1.Checkpoint) {
 	}
 }
 
-// beginSavepoint is jobs.Begin with the directory of the savepoint.
+// beginSavepoint is like jobs.Begin, but also takes the savepoint directory.
 type beginSavepoint func(ctx context.Context, s holdfastv1.JobServiceClient, requestID, dir string) (jobs.Begun, error)
 
 // operate waits for a savepoint, and shows its progress.

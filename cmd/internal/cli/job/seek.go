@@ -62,7 +62,7 @@ type seekView struct {
 	// Skipped and Again count offsets. Some of those offsets may have no record.
 	Skipped int64 `json:"skipped"`
 	Again   int64 `json:"again"`
-	// hasState is set if the job has state, in which records that are read again may count twice.
+	// hasState is set if the job is stateful. Records that are read again may then be counted twice in the state.
 	hasState bool
 }
 
@@ -135,7 +135,7 @@ func (v *seekView) write(w io.Writer) error {
 	return err
 }
 
-// sourceOf finds a source of a job by its uid, or the only one.
+// sourceOf returns the job's source with the given uid, or the job's only source if no uid is given.
 func sourceOf(d *holdfastv1.JobDescription, uid *string) (*holdfastv1.SourceSpec, error) {
 	var uids []string
 	for _, o := range d.GetSpec().GetOperators() {

@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// totalsView is what an operator has done since the job began.
+// totalsView holds an operator's counters since the job began.
 type totalsView struct {
 	OperatorUID string `json:"operator_uid"`
 	RecordsIn   uint64 `json:"records_in"`

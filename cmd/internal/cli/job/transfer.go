@@ -24,7 +24,7 @@ func viewTransfer(t *holdfastv1.StateTransfer) *transferView {
 	return &transferView{t.UploadCheckpointId, t.Bytes, t.TotalBytes, t.Entries, t.ElapsedMs}
 }
 
-// shownTransfers bounds the lines about restores and uploads in a description.
+// shownTransfers is the maximum number of restore and upload lines in a description.
 const shownTransfers = 8
 
 // writeTransfers writes a line for each subtask that restores or uploads its state.

@@ -1,4 +1,4 @@
-// Package letters has the command dead-letters.
+// Package letters implements the `dead-letters` command.
 package letters
 
 import (
@@ -33,7 +33,7 @@ func (a *Commands) DeadLetters() *cobra.Command {
 	return cmd
 }
 
-// withLetters adds the flags that select letters to a command, and makes it call run with the letters of its job.
+// withLetters adds the flags that select dead letters to cmd, and makes cmd call `run` with the job's dead letters.
 func (a *Commands) withLetters(cmd *cobra.Command, o *deadletters.Options, run func(context.Context, *deadletters.Job) error) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = core.Exactly("JOB"), a.CompleteJobs(core.AnyJob, nil)
 	cmd.Flags().StringVar(&o.Operator, "operator", "", "only the letters of the operator with this `uid`")
@@ -79,7 +79,8 @@ func newestCheckpoint(ctx context.Context, c *connect.Cluster, job *holdfastv1.J
 	return answer.GetCheckpoint(), err
 }
 
-// readProperties returns nil if path is empty. Its errors quote no line, because that may have a password.
+// readProperties reads a properties file, or returns nil if `path` is empty. Its errors never quote a line, because the line may
+// contain a password.
 func readProperties(path string) (map[string]string, error) {
 	if path == "" {
 		return nil, nil
@@ -102,7 +103,7 @@ func readProperties(path string) (map[string]string, error) {
 	return properties, nil
 }
 
-// tally counts letters by status, and the letters that stay by reason.
+// tally counts dead letters by status. It also counts the letters that stay behind, by reason.
 type tally struct {
 	statuses map[deadletters.Status]int
 	reasons  map[string]int
@@ -117,7 +118,7 @@ func (t tally) add(l deadletters.Letter) {
 	}
 }
 
-// write prints the counts. The parameter ready says what has become of the letters that were ready.
+// write prints the counts. The parameter `ready` says what has become of the letters that were ready.
 func (t tally) write(w io.Writer, ready string) error {
 	text := fmt.Sprintf("%d %s, %d replayed earlier\n", t.statuses[deadletters.Ready], ready, t.statuses[deadletters.Replayed])
 	for _, reason := range slices.Sorted(maps.Keys(t.reasons)) {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// cellLength bounds a key, a value or an error in the table, in characters.
+// cellLength is the maximum number of characters shown for a key, a value or an error in the table.
 const cellLength = 60
 
 // letterView is a line of -o json. A key or value that is not UTF-8 is in base64, and a null one is absent.

@@ -39,6 +39,6 @@ The exit code is 1 if letters are held; the output says why.`,
 		if err := a.Print(result, func(w io.Writer) error { return counts.write(w, "replayed") }); err != nil || n[deadletters.Held] == 0 {
 			return err
 		}
-		return &exit.Error{Code: exit.Failure} // the output has the reasons
+		return &exit.Error{Code: exit.Failure} // the output already lists the reasons
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// clusterLines is the most lines that the nodes return.
+// clusterLines is the maximum number of log lines that the nodes return.
 const clusterLines = 1000
 
 func readLogs(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.ReadLogsResponse, error) {
@@ -58,7 +58,7 @@ func (a *Commands) clusterLogs(ctx context.Context, job string, f logsFlags) err
 	})
 }
 
-// printNew prints the lines that are not in the list known. Timestamps cannot identify new lines, because processes send them with
+// printNew prints the lines that are not in the list `known`. Timestamps cannot identify new lines, because processes send them with
 // different delays.
 func printNew(w io.Writer, known, lines []*holdfastv1.LogLine) {
 	seen := map[string]int{}
@@ -74,7 +74,7 @@ func printNew(w io.Writer, known, lines []*holdfastv1.LogLine) {
 	}
 }
 
-// lineText formats an entry of a log. Its further lines are indented, so that they cannot pass for entries.
+// lineText formats a log entry. Continuation lines are indented, so that they cannot be mistaken for entries.
 func lineText(l *holdfastv1.LogLine) string {
 	parts := strings.Split(strings.TrimRight(l.Text, "\n"), "\n")
 	for i, part := range parts {

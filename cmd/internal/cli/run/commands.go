@@ -1,4 +1,4 @@
-// Package run has the commands run and logs, which start a program's processes and show their output.
+// Package run implements the `run` and `logs` commands, which start a program's processes and show their output.
 package run
 
 import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// repeatedFailure returns a failure of user code that has occurred twice at the same place in a bounded job since the given time,
-// or nil if there is none.
+// repeatedFailure returns a user-code failure that has occurred twice at the same place in a bounded job since the time `since`. It
+// returns nil if there is no such failure.
 func repeatedFailure(job *holdfastv1.JobDescription, since time.Time) *holdfastv1.Error {
 	if slices.ContainsFunc(job.GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Source != nil && !traits.Ends(o.Source) }) {
 		return nil
@@ -36,7 +36,7 @@ func repeatedFailure(job *holdfastv1.JobDescription, since time.Time) *holdfastv
 	return nil
 }
 
-// clientFrames match the frames of Holdfast's clients and of the runtimes in the stack trace of each language.
+// clientFrames match the stack frames that belong to Holdfast's client libraries and to the language runtimes.
 var clientFrames = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)^  File ".*[/\\]holdfast[/\\]\w+\.py".*\n(    .*\n)*`),
 	regexp.MustCompile(`(?m)^\t(at (io\.holdfast\.(\w+\.)?[A-Z]|java\.base/java\.(lang\.Thread|util\.concurrent)|io\.grpc\.).*|\.\.\. \d+ more)\n`),

@@ -30,11 +30,11 @@ const (
 	localRoot = ".holdfast"
 	// startLimit is how long a private node may take to serve.
 	startLimit = time.Minute
-	// nodeRestarts is how often a run starts its private node again.
+	// nodeRestarts is the maximum number of times that a run restarts its private node.
 	nodeRestarts = 3
 )
 
-// localDir returns the directory of the private node for a value of --job.
+// localDir returns the directory of the private node for the given --job value.
 func localDir(job string) string {
 	return filepath.Join(localRoot, strings.TrimSuffix("local-"+regexp.MustCompile(`[^\w.-]`).ReplaceAllString(job, "_"), "-"))
 }
@@ -80,8 +80,8 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 	return cmp.Or(err, interrupted, error(exit.Errorf(exit.Failure, "a sink has not written all of its output%s", problem)))
 }
 
-// keepNode starts the private node again whenever it dies. If that fails or happens too often, it ends the returned context. stop ends
-// the watch, and returns the reason why the node is gone, or nil.
+// keepNode restarts the private node whenever the node dies. If a restart fails or the node dies too often, keepNode cancels the
+// returned context. `stop` ends the monitoring, and returns the reason why the node is gone, or nil.
 func (a *Commands) keepNode(ctx context.Context, c *nodes.Cluster, binary string) (_ context.Context, stop func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	lost := make(chan error, 1)
@@ -95,7 +95,7 @@ func (a *Commands) keepNode(ctx context.Context, c *nodes.Cluster, binary string
 	}
 }
 
-// restartNode returns nil when ctx ends.
+// restartNode restarts the private node. It returns nil if ctx ends first.
 func (a *Commands) restartNode(ctx context.Context, c *nodes.Cluster, binary string) error {
 	for deaths := 0; jobs.Pause(ctx, jobPoll) == nil; {
 		n := c.Nodes()[0]
@@ -146,7 +146,7 @@ func (a *Commands) startLocal(ctx context.Context, binary, dir string, f runFlag
 	return c, err
 }
 
-// layOutLocal creates or opens the directory of a private node, which is not running afterwards.
+// layOutLocal creates or opens the directory of a private node. The node is not running when layOutLocal returns.
 func layOutLocal(dir string, f runFlags) (c *nodes.Cluster, err error) {
 	if earlier, missing := nodes.Open(dir); missing == nil {
 		if _, err = earlier.Stop(true); err == nil && f.release.fresh {
@@ -179,8 +179,9 @@ func localDefaults(c *nodes.Cluster) (env []string) {
 	return env
 }
 
-// settled reports whether the private node has nothing left to do for the run. After a success it waits for the output of ended jobs, which a
-// program leaves to the node if Kafka is slow to take it. After a failure, a job that has not ended is unfinished too.
+// `settled` reports whether the private node has nothing left to do for the run. After a successful run, it waits until the output
+// of ended jobs is published, because a program leaves publishing to the node if Kafka is slow. After a failed run, a job that has
+// not ended also counts as unfinished work.
 func (a *Commands) settled(ctx context.Context, succeeded bool) (settled bool, problem string) {
 	c, _, err := a.Open()
 	if err != nil {
@@ -199,8 +200,8 @@ func (a *Commands) settled(ctx context.Context, succeeded bool) (settled bool, p
 	return settled, problem
 }
 
-// awaitPublished waits until a job's output is published or a sink has a problem, and reports whether it is published. problem is empty,
-// or a colon and that sink's problem.
+// awaitPublished waits until a job's output is published or a sink has a problem, and reports whether the output is published.
+// `problem` is either empty, or a colon followed by the sink's problem.
 func awaitPublished(ctx context.Context, c *connect.Cluster, id string) (published bool, problem string) {
 	for {
 		job, err := jobs.Describe(ctx, c, id)

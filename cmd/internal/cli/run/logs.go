@@ -54,7 +54,7 @@ wherever they run. That needs the role read-state.`,
 	return cmd
 }
 
-// runsDir returns where runs are remembered.
+// runsDir returns the directory in which runs are recorded.
 func runsDir() (string, error) {
 	dir, err := contexts.DataDir()
 	return filepath.Join(dir, "runs"), err
@@ -149,7 +149,7 @@ func processesOf(runs []supervise.Run, all bool) (out []processView) {
 type logPrinter struct {
 	out  io.Writer
 	tail int
-	// read is how far each file has been read. last is the file that was printed last.
+	// `read` records how far each file has been read. `last` is the most recently printed file.
 	read map[string]int64
 	last string
 }
@@ -186,7 +186,7 @@ func (p *logPrinter) follow(ctx context.Context, list []processView, find func()
 	return nil
 }
 
-// file prints what is new in a file.
+// `file` prints the new lines of the named file.
 func (p *logPrinter) file(name string) error {
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -219,7 +219,7 @@ func (p *logPrinter) file(name string) error {
 	return err
 }
 
-// lastLines returns where the last n lines of a file begin.
+// lastLines returns the offset at which the last n lines of a file begin.
 func lastLines(f io.Reader, n int) (int64, error) {
 	var starts []int64
 	r, at, begins := bufio.NewReader(f), int64(0), true

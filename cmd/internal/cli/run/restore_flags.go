@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
 )
 
-// restoreFlags say which snapshot a job starts from. They reach the program as the variables of execution.state-recovery.*.
+// restoreFlags say which snapshot a job starts from. They reach the program as the environment variables for the
+// execution.state-recovery.* settings.
 type restoreFlags struct {
 	path, claimMode       string
 	allow, fork, takeOver bool

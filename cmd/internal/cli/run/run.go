@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
 )
 
-// The supervisor's durations. The help of run mentions them.
+// The supervisor's durations. The help text of `holdfast run` mentions them.
 const (
 	runMinDelay = 200 * time.Millisecond
 	runMaxDelay = 5 * time.Second

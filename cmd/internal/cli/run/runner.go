@@ -24,31 +24,32 @@ import (
 const (
 	// jobPoll is the polling interval for the job's status.
 	jobPoll = 500 * time.Millisecond
-	// leaveLimit is how long processes may take to exit by themselves after their hosts have told them that the job has ended.
+	// leaveLimit is how long processes may take to exit by themselves after their state hosts have told them that the job has
+	// ended.
 	leaveLimit = 5 * time.Second
 	// overLimit is the timeout for checking the job before a restart. lookLimit is the timeout for checking it before a process's
 	// exit is printed.
 	overLimit = 2 * time.Second
 	lookLimit = 500 * time.Millisecond
-	// hopeless is how many failures in a row end a run that has no job.
+	// `hopeless` is the number of consecutive failures that end a run that has no job.
 	hopeless = 5
 	// refusedCode is the exit code of a program that can never run as it is, because the cluster or its own client refuses the job.
 	// It is EX_CONFIG of sysexits.h.
 	refusedCode = 78
 )
 
-// runner is one `holdfast run`: the supervisor and the job that it serves.
+// runner holds the state of one `holdfast run` invocation: the supervisor and the job that it serves.
 type runner struct {
 	app        *Commands
 	cluster    *connect.Cluster
 	supervisor *supervise.Supervisor
-	// events receives the lines of text about processes and the job.
+	// `events` receives the text lines that report on the processes and the job.
 	events io.Writer
-	// jobName is the value of --job. If it is "", the run takes the job that appears.
+	// jobName is the value of --job. If it is "", the run adopts the job that its processes submit.
 	jobName string
 	// submission is the id that the processes of this run submit their job with.
 	submission string
-	// before holds the jobs that existed before the run, by id, and records whether each had ended.
+	// `before` holds the jobs that existed before the run, by id, and records whether each had ended.
 	before map[string]bool
 	// localSince is when a run on a private node began. It is zero on a cluster.
 	localSince time.Time
@@ -56,16 +57,16 @@ type runner struct {
 	mu    sync.Mutex
 	jobID string
 	last  *holdfastv1.JobDescription
-	// ended is set when the job was seen to have ended.
+	// `ended` is set once the run has seen the job end.
 	ended bool
-	// gaveUp is set if the program failed immediately after starting. refused is set if the program reported that its job is
+	// gaveUp is set if the program failed immediately after starting. `refused` is set if the program reported that its job is
 	// permanently refused.
 	gaveUp, refused bool
-	// failure is the failure of user code that has ended a local run.
+	// `failure` is the user-code failure that ended a local run.
 	failure *holdfastv1.Error
-	// stopAll ends the processes once one was refused, or user code has failed for good.
+	// stopAll ends all processes. It is called once a process has been refused or user code has failed permanently.
 	stopAll context.CancelFunc
-	// warned is the status that the user was last warned of.
+	// `warned` is the job status that the user was last warned about.
 	warned holdfastv1.JobStatus
 	// journal may be nil.
 	journal *supervise.Journal
@@ -90,8 +91,7 @@ func (r *runner) report(ctx context.Context, processID string) error {
 	return jobs.ReportExit(ctx, r.cluster, processID)
 }
 
-// run supervises until the job has ended, the processes are done, or a signal
-// came.
+// `run` supervises the processes until the job ends, the processes finish, or a signal arrives.
 func (r *runner) run(ctx context.Context) error {
 	kill := r.supervisor.KillNow
 	r.app.OnSecondSignal.Store(&kill)
@@ -125,7 +125,7 @@ func (r *runner) run(ctx context.Context) error {
 	return r.outcome(ctx, <-done)
 }
 
-// watch returns when the job or ctx has ended.
+// `watch` blocks until the job ends or ctx is done.
 func (r *runner) watch(ctx context.Context) {
 	for jobs.Pause(ctx, jobPoll) == nil {
 		if r.knowsJob(ctx) && r.look(ctx) {
@@ -134,7 +134,7 @@ func (r *runner) watch(ctx context.Context) {
 	}
 }
 
-// knowsJob reports whether the job of this run is certain. The end of any other job must not stop the processes.
+// knowsJob reports whether the run has identified its job with certainty. The end of any other job must not stop the processes.
 func (r *runner) knowsJob(ctx context.Context) bool {
 	r.mu.Lock()
 	known := r.jobID != ""
@@ -146,7 +146,7 @@ func (r *runner) knowsJob(ctx context.Context) bool {
 	return err == nil && r.choose(list) != ""
 }
 
-// look asks for the job once, and reports whether it has ended. It returns false if no node answers.
+// `look` fetches the job once, and reports whether the job has ended. It returns false if no node answers.
 func (r *runner) look(ctx context.Context) bool {
 	r.mu.Lock()
 	id := r.jobID
@@ -203,8 +203,9 @@ func (r *runner) jobHasEnded() bool {
 	return r.look(ctx)
 }
 
-// over tells the supervisor whether a process that has exited is still needed. It is needed while the job continues, even if it
-// exited cleanly after being asked to stop. Without a job, a restart could save nothing, so only a failure is retried a few times.
+// `over` tells the supervisor whether an exited process is still needed. A process is needed as long as the job continues, even if
+// the process exited cleanly after being asked to stop. Without a job, a restart could save nothing, so only a failure is retried,
+// and only a few times.
 func (r *runner) over(ctx context.Context, end procs.Exit, ends int) bool {
 	r.mu.Lock()
 	known := r.ended
@@ -243,8 +244,8 @@ func (r *runner) find(ctx context.Context) string {
 	return r.chooseEnded(list)
 }
 
-// choose returns the job that --job names, unless it had ended before the run. Without a name it returns the only job that this run
-// has submitted. If there are several, it returns none, and the exit codes of the processes decide.
+// `choose` returns the job named by --job, unless that job had ended before the run. Without --job, it returns the only job that
+// this run has submitted. If there are several, it returns none, and the exit codes of the processes decide the outcome.
 func (r *runner) choose(list []*holdfastv1.JobSummary) string {
 	var fit []string
 	for _, j := range list {
@@ -261,8 +262,8 @@ func (r *runner) choose(list []*holdfastv1.JobSummary) string {
 	return ""
 }
 
-// chooseEnded returns the only job that was live before the run and has ended since. A run without --job that joined a job can
-// identify it only when it ends.
+// chooseEnded returns the only job that was live before the run and has ended since. If a run without --job joins an existing job,
+// the run can identify that job only when the job ends.
 func (r *runner) chooseEnded(list []*holdfastv1.JobSummary) string {
 	var fit []string
 	for _, j := range list {

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// awaitKafka waits for the output that a finished job has for Kafka, as its program does, and fails if a sink has stopped. The exit code
-// of the program cannot tell that, because the processes of a finished job are stopped.
+// awaitKafka waits until a finished job's output has been published to Kafka, as the job's program does. It fails if a sink has
+// stopped. The program's exit code cannot show this, because the processes of a finished job are stopped.
 func (r *runner) awaitKafka(ctx context.Context, job *holdfastv1.JobDescription) error {
 	var watch sinkwatch.Watch
 	for {

@@ -1,4 +1,4 @@
-// Package sink has the command sink, which shows and repairs exactly-once output.
+// Package sink implements the `sink` command, which shows and repairs exactly-once output.
 package sink
 
 import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"

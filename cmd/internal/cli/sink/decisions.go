@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file has the commands that unblock output which its target does not accept.
+// This file implements the commands that unblock output when a sink's target rejects it.
 
 type redirectFlags struct {
 	topics, properties        []string
@@ -173,7 +173,7 @@ func (f *discardFlags) request(s *view.Sink) (*holdfastv1.DiscardOutputRequest, 
 	return r, err
 }
 
-// stoppedAt returns the checkpoint that a sink's problem names.
+// stoppedAt returns the id of the checkpoint named in the sink's problem.
 func stoppedAt(s *view.Sink) (uint64, error) {
 	if s.Problem != nil {
 		if n, err := strconv.ParseUint(s.Problem.Metadata["checkpoint"], 10, 64); err == nil {

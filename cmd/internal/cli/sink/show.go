@@ -55,7 +55,7 @@ and therefore needs the role read-state.`,
 	return cmd
 }
 
-// readOutput completes a request with the named sink, and sends it.
+// readOutput sets the named sink in the request r, and sends the request.
 func readOutput(ctx context.Context, c *connect.Cluster, name string, r *holdfastv1.ReadOutputRequest) (*holdfastv1.ReadOutputResponse, error) {
 	d, err := jobs.Describe(ctx, c, r.Job)
 	if err != nil {
@@ -79,7 +79,7 @@ func readOutput(ctx context.Context, c *connect.Cluster, name string, r *holdfas
 	})
 }
 
-// printable returns bytes as they are if a terminal can show them, and quoted otherwise.
+// printable returns b unchanged if a terminal can display it, and quoted otherwise.
 func printable(b []byte) string {
 	switch {
 	case b == nil:

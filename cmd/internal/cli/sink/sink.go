@@ -219,7 +219,7 @@ func (a *Commands) completeSinks(_ *cobra.Command, args []string, word string) (
 	})
 }
 
-// writeSinks writes the detailed table of sinks. If there are no sinks, it writes the sentence in the parameter none.
+// writeSinks writes the detailed table of sinks. If there are no sinks, it writes the sentence `none`.
 func (a *Commands) writeSinks(w io.Writer, list []view.Sink, none string) error {
 	if len(list) == 0 {
 		_, err := fmt.Fprintln(w, none)

@@ -1,4 +1,4 @@
-// Package state has the commands state, diff and verify, which read the state of jobs, checkpoints and savepoints.
+// Package state implements the `state`, `diff` and `verify` commands, which read the state of jobs, checkpoints and savepoints.
 package state
 
 import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"

@@ -31,7 +31,7 @@ func (f *stateFlags) withKeyType(d values.Decoder) values.Decoder {
 	return d
 }
 
-// jobState finds the state of a job that the flags name.
+// jobState finds the job state that the flags select.
 func (f *stateFlags) jobState(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.StateSelector, *values.Decoder, error) {
 	id, err := f.checkpointID()
 	if err != nil {

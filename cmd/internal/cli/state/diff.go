@@ -48,7 +48,7 @@ or SUBTASK/POSITION in a list.`,
 	return cmd
 }
 
-// differ is one `holdfast diff`.
+// differ holds the state of one `holdfast diff` invocation.
 type differ struct {
 	app      *Commands
 	cluster  *connect.Cluster
@@ -56,7 +56,7 @@ type differ struct {
 	flags    stateFlags
 	paths    [2]string
 	sum      snapshots.Counts
-	// states counts the states that differ as a whole.
+	// `states` counts the states that differ as a whole.
 	states    int
 	undecoded problems
 }
@@ -122,7 +122,7 @@ func (d *differ) choose(sides [2]map[stateRef]values.Decoder) ([]stateRef, error
 	return out, nil
 }
 
-// state compares one state of both sides.
+// `state` compares one state between the two sides.
 func (d *differ) state(ctx context.Context, ref stateRef, a, b values.Decoder) error {
 	switch {
 	case a.Value == nil:
@@ -161,7 +161,7 @@ func (d *differ) whole(change string, ref stateRef, text string) error {
 	return d.print(diffView{Change: change, UID: ref.uid, State: ref.name}, text)
 }
 
-// key prints a key that differs.
+// `key` prints a key whose entries differ between the two sides.
 func (d *differ) key(ref stateRef, decoders [2]*values.Decoder, entries [2]*holdfastv1.StateEntry) error {
 	v := diffView{UID: ref.uid, State: ref.name}
 	var shown [2]any
@@ -203,7 +203,7 @@ func (d *differ) print(v diffView, text string) error {
 	return err
 }
 
-// end prints the summary, and returns exit code 1 if anything differs.
+// `end` prints the summary, and returns exit code 1 if anything differs.
 func (d *differ) end() error {
 	counts := map[string]any{"added": d.sum.Added, "removed": d.sum.Removed, "changed": d.sum.Changed, "states": d.states}
 	text := fmt.Sprintf("%d keys added, %d removed, %d changed; %d states differ as a whole", d.sum.Added, d.sum.Removed, d.sum.Changed, d.states)

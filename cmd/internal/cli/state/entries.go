@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// entryPage is an answer with entries.
+// entryPage is a response that contains state entries.
 type entryPage interface {
 	GetEntries() []*holdfastv1.StateEntry
 	GetStateDescriptor() *holdfastv1.StateDescriptor
 	GetType() string
 }
 
-// decodePage decodes entries by the descriptor that came with them. A node of an older version sends only the type.
+// decodePage decodes entries using the descriptor that came with them. A node of an older version sends only the type.
 func decodePage(d *values.Decoder, p entryPage, keysOnly bool) []values.Entry {
 	d.Value = cmp.Or(p.GetStateDescriptor(), &holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: p.GetType()})
 	out := []values.Entry{}
@@ -52,7 +52,8 @@ func valueText(e values.Entry) string {
 	return values.Text(e.Value)
 }
 
-// problems collects the reasons why keys and values are shown as bytes. It keeps the first reason for each.
+// `problems` collects the reasons why keys and values are shown as bytes. It keeps the first reason for keys and the first for
+// values.
 type problems struct{ key, value string }
 
 func (p *problems) add(e values.Entry) {

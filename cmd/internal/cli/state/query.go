@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// maxQueryAnswer has room for a full answer whose values have grown as JSON.
+// maxQueryAnswer is large enough for a maximum-size response after its values have been expanded to JSON.
 const maxQueryAnswer = 64 << 20
 
 func (a *Commands) stateQueryCommand() *cobra.Command {

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// stateFlags say which state is meant and how its keys are written.
+// stateFlags select a state and specify how its keys are written.
 type stateFlags struct {
 	uid, state, keyType string
 	core.DirectoryFlags // here a checkpoint may also be given by its id
@@ -60,7 +60,7 @@ func (f *stateFlags) check() error {
 	return nil
 }
 
-// checkpointID returns the id given with --checkpoint, or 0 if it names a directory.
+// checkpointID returns the id given with --checkpoint, or 0 if the flag names a directory.
 func (f *stateFlags) checkpointID() (uint64, error) {
 	if f.Checkpoint == "" || f.Path() != "" {
 		return 0, nil
@@ -100,7 +100,7 @@ func onlyState(where string, states []values.Decoder, uid, state string) (string
 	}
 }
 
-// stateChoices lists the flags that select each pair of a uid and a state's name.
+// stateChoices lists, for each pair of an operator uid and a state name, the flags that select it.
 func stateChoices(states [][2]string, separator string) string {
 	choices := make([]string, len(states))
 	for i, at := range states {

@@ -24,7 +24,7 @@ type Checkpoint struct {
 	Kind         string `json:"kind"`
 	// UploadedBytes counts the bytes that were written for this checkpoint alone.
 	UploadedBytes uint64 `json:"uploaded_bytes"`
-	// Path is the directory of its files, for holdfast run --from-savepoint.
+	// Path is the directory of the checkpoint's files. It can be passed to `holdfast run --from-savepoint`.
 	Path string `json:"path,omitempty"`
 	// Savepoint is the location of the checkpoint's savepoint. SavepointError says why there is no savepoint.
 	Savepoint      string `json:"savepoint,omitempty"`
@@ -85,7 +85,7 @@ func StatsOf(s *holdfastv1.StatsSummary) Stats {
 	return Stats{Count: s.GetCount(), Min: s.GetMin(), Avg: s.GetSum() / max(s.GetCount(), 1), Max: s.GetMax()}
 }
 
-// Summary has statistics over the completed checkpoints of a job.
+// Summary holds statistics over the completed checkpoints of a job.
 type Summary struct {
 	EndToEndMs   Stats `json:"end_to_end_ms"`
 	StateBytes   Stats `json:"state_bytes"`
@@ -121,8 +121,7 @@ type subtaskName struct {
 
 func (s subtaskName) Name() string { return fmt.Sprintf("%s/%d", s.OperatorUID, s.Index) }
 
-// SubtaskAck is what a subtask did for a checkpoint. Times that its host could
-// not measure are absent.
+// SubtaskAck describes a subtask's part in a checkpoint. Times that the subtask's state host could not measure are absent.
 type SubtaskAck struct {
 	subtaskName
 	AckedMs      int64      `json:"acked_ms"`

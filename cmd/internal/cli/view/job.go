@@ -1,5 +1,5 @@
-// Package view has the results that several groups of commands print. Its types are the JSON of the command line:
-// enum names have no prefix, numbers are numbers, and the output stays the same when the protos gain fields.
+// Package view defines the results that several groups of commands print. Its types define the CLI's JSON output: enum names have
+// no prefix, numbers are numbers, and the output stays the same when the protos gain fields.
 package view
 
 import (
@@ -24,7 +24,7 @@ type Job struct {
 	SubtasksRunning           uint32 `json:"subtasks_running"`
 	LatestCompletedCheckpoint uint64 `json:"latest_completed_checkpoint"`
 	Restarts                  uint64 `json:"restarts"`
-	// CheckpointsHeld says why no periodic checkpoint begins although they are enabled.
+	// CheckpointsHeld says why no periodic checkpoint begins even though periodic checkpoints are enabled.
 	CheckpointsHeld string `json:"checkpoints_held,omitempty"`
 	Generation      uint32 `json:"generation,omitempty"`
 	Release         string `json:"release,omitempty"`
@@ -101,7 +101,7 @@ func CountsOf(c *holdfastv1.CheckpointCounts) Counts {
 	return Counts{c.GetTriggered(), c.GetInProgress(), c.GetCompleted(), c.GetAborted(), c.GetRestored()}
 }
 
-// Dropped counts the records that have no part in the results.
+// Dropped counts the records that were left out of the results.
 type Dropped struct {
 	Late         uint64 `json:"late"`
 	Skipped      uint64 `json:"skipped"`
@@ -111,7 +111,7 @@ type Dropped struct {
 // Count returns the number of all dropped records.
 func (v Dropped) Count() uint64 { return v.Late + v.Skipped + v.DeadLettered }
 
-// Reasons says why they were dropped, as in "3 late, 1 skipped".
+// Reasons says why the records were dropped, as in "3 late, 1 skipped".
 func (v Dropped) Reasons() string {
 	return coordinator.DropReasons(v.Late, v.Skipped, v.DeadLettered)
 }

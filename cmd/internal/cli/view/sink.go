@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// Sink is an exactly-once sink, or for Kafka one of its subtasks. Units, Records and Bytes count its unpublished output.
+// Sink describes an exactly-once sink or, for Kafka, one subtask of the sink. Units, Records and Bytes count its unpublished
+// output.
 type Sink struct {
 	ID          string `json:"id"`
 	OperatorUID string `json:"operator_uid"`
@@ -25,7 +26,7 @@ type Sink struct {
 	Problem     *Error `json:"problem,omitempty"`
 	// Border is set for a sink taken over from the job that this one was restored from.
 	Border uint64 `json:"border,omitempty"`
-	// Newest is the last checkpoint of Units.
+	// Newest is the last checkpoint among the unpublished units.
 	Newest uint64 `json:"newest,omitempty"`
 	// Topics and BootstrapServers are where the output goes.
 	Topics           []string `json:"topics,omitempty"`

@@ -29,7 +29,7 @@ func DurationText(ms uint64) string {
 	return s
 }
 
-// Plural counts things: "1 job", "2 jobs".
+// Plural formats a count with its noun, as in "1 job" or "2 jobs".
 func Plural[N int | uint32 | uint64](n N, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -48,7 +48,7 @@ func DashZero(n uint64) string {
 	return fmt.Sprint(n)
 }
 
-// NodeText returns the name of a node, or its id if it has not registered a name yet.
+// NodeText returns the name of a node, or the node's id if the node has not registered a name yet.
 func NodeText(name, id string) string {
 	if name != "" {
 		return name
@@ -56,7 +56,7 @@ func NodeText(name, id string) string {
 	return OrDash(id)
 }
 
-// Printable returns a user's text as one line that cannot control a terminal: other characters become escapes.
+// Printable returns user-supplied text as a single line that cannot control a terminal. Unprintable characters are escaped.
 func Printable(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -15,11 +15,11 @@ type Usage struct {
 	Subject  string `json:"subject"`
 	Resource string `json:"resource"`
 	Used     uint64 `json:"used"`
-	// Limit is 0 where there is none.
+	// Limit is 0 if there is no limit.
 	Limit uint64 `json:"limit"`
 }
 
-// UsageOf converts the use of quotas.
+// UsageOf converts quota usage from its proto form.
 func UsageOf(usage []*holdfastv1.Usage) []Usage {
 	all := []Usage{}
 	for _, u := range usage {
@@ -28,7 +28,7 @@ func UsageOf(usage []*holdfastv1.Usage) []Usage {
 	return all
 }
 
-// What names the resource in words.
+// What returns a human-readable name for the resource.
 func (u Usage) What() string {
 	return strings.ReplaceAll(strings.TrimSuffix(u.Resource, "_bytes"), "_", " ")
 }
@@ -41,10 +41,10 @@ func (u Usage) Amount(n uint64) string {
 	return bytesize.Format(n)
 }
 
-// Percent returns the used share of the limit.
+// Percent returns the usage as a percentage of the limit.
 func (u Usage) Percent() uint64 { return uint64(100 * float64(u.Used) / float64(u.Limit)) }
 
-// UsageTable returns a table of the use of each quota.
+// UsageTable returns a table that shows the usage of each quota.
 func UsageTable(usage []Usage) render.Table {
 	t := render.Table{Header: []string{"QUOTA OF", "RESOURCE", "USED", "LIMIT", "FULL"}}
 	for _, u := range usage {

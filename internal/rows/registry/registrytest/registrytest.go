@@ -33,7 +33,7 @@ type schema struct {
 // Registry is safe for concurrent use.
 type Registry struct {
 	URL string
-	// Status, unless it is 0, is the answer to every request.
+	// Status, unless it is 0, is the HTTP status of the response to every request.
 	Status atomic.Int32
 	// Requests counts the requests.
 	Requests atomic.Int64
@@ -99,7 +99,7 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 }
 
-// handle answers with the schema whose id the function find returns, or with the error code.
+// `handle` registers a handler that responds with the schema whose id `find` returns, or else with errorCode.
 func (r *Registry) handle(pattern string, errorCode int, find func(request *http.Request, subject string) int) {
 	r.mux.HandleFunc(pattern, func(w http.ResponseWriter, request *http.Request) {
 		subject := request.PathValue("subject")

@@ -19,13 +19,13 @@ const Name = "bolt"
 // Register adds the backend to a daemon.
 func Register(r *backend.Registry) error { return r.Register(Name, New) }
 
-// Backend makes the states of a node.
+// Backend creates the working states of a node.
 type Backend struct {
 	dir   string
 	files atomic.Uint64 // made so far
 }
 
-// New is the factory.
+// New creates the backend. It is a backend.Factory.
 func New(env backend.Env) (backend.Backend, error) {
 	if err := os.MkdirAll(env.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("make the directory of the bolt backend: %w", err)

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// change is one Apply.
+// `change` holds the context of one Apply call.
 type change struct {
 	s      *State
 	bucket *bbolt.Bucket
@@ -45,7 +45,7 @@ func (c *change) section(n int, sec *keyedstate.Section, hashes []uint64) error 
 	return nil
 }
 
-// set makes a key hold a value, or nothing.
+// `set` stores the value under the key, or deletes the key if `kept` is false.
 func (c *change) set(t *total, key, old, value []byte, kept bool) error {
 	user := int64(len(key) - 6)
 	if old != nil {
@@ -56,12 +56,12 @@ func (c *change) set(t *total, key, old, value []byte, kept bool) error {
 	}
 	t.bytes, t.entries = t.bytes+user+int64(len(value)), t.entries+1
 	if value == nil {
-		value = []byte{} // bbolt has nil for an absent key
+		value = []byte{} // bbolt uses nil to mean an absent key
 	}
 	return c.bucket.Put(bytes.Clone(key), value)
 }
 
-// limits refuses the change if it leaves a state too large. Expired entries do not count.
+// `limits` refuses the change if it leaves a state too large. Expired entries do not count.
 func (c *change) limits() error {
 	for i := range c.s.cfg.States {
 		st := &c.s.cfg.States[i]

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// A snapshot has one part. It holds each entry's bucket key and value, each prefixed with its length as a uvarint, in the order of
-// the bucket.
+// A snapshot has one part. That part lists the key and value of every entry, in bucket order. Each key and value is prefixed with
+// its length as a uvarint.
 const (
 	partName = "entries"
 	format   = "example-bolt"
@@ -73,7 +73,7 @@ func (sn *snapshot) writeTo(ctx context.Context, w io.Writer) error {
 	return errors.Join(err, ctx.Err(), out.Flush())
 }
 
-// entries reads a snapshot.
+// `entries` iterates over the entries of a snapshot.
 type entries struct {
 	file io.ReadCloser
 	r    *bufio.Reader
@@ -167,7 +167,7 @@ func (s *State) Restore(ctx context.Context, files backend.Files, handles []*hol
 	return errors.Join(err, from.Close())
 }
 
-// loadEntries is how many entries one transaction of Load has.
+// loadEntries is the number of entries that Load writes in one transaction.
 const loadEntries = 10_000
 
 // Load implements backend.State.
@@ -190,7 +190,7 @@ func (s *State) Load(ctx context.Context, from backend.Entries) error {
 	return from.Err()
 }
 
-// load adds some entries. The result more is false when no entries are left.
+// load adds some entries. The result `more` is false when no entries are left.
 func (c *change) load(from backend.Entries) (more bool, err error) {
 	c.bucket.FillPercent = 0.9 // they come in order
 	for range loadEntries {

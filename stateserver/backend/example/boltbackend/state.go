@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// State is one bbolt file. Its one bucket has all entries: the key is state number
-// (4 bytes, big endian), key group (2 bytes), and the user's key, so that a cursor
-// meets them in the order of backend.Entries. The value is the stored one.
+// State is one bbolt file with a single bucket that holds all entries. A bucket key consists of the state number (4 bytes, big
+// endian), the key group (2 bytes) and the user's key, so a cursor visits entries in the order of backend.Entries. A bucket value
+// is the stored value, unchanged.
 type State struct {
 	db    *bbolt.DB
 	path  string
@@ -34,7 +34,7 @@ var bucketName = []byte("entries")
 // bucketOf returns the bucket of the entries.
 func bucketOf(tx *bbolt.Tx) *bbolt.Bucket { return tx.Bucket(bucketName) }
 
-// reset makes the bucket.
+// `reset` creates the bucket.
 func (s *State) reset(tx *bbolt.Tx) error {
 	_, err := tx.CreateBucket(bucketName)
 	return err
@@ -50,7 +50,7 @@ func splitKey(k []byte) (state, group uint32, key []byte) {
 	return binary.BigEndian.Uint32(k), uint32(binary.BigEndian.Uint16(k[4:])), k[6:]
 }
 
-// Apply implements backend.State: one transaction, which a refusal rolls back.
+// Apply implements backend.State. It uses a single transaction, which is rolled back if the batch is refused.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64) error {
 	if err := s.check.Check(&s.cfg, sections); err != nil {
 		return err

@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// maxRecordBytes bounds a commit record that is read.
+// maxRecordBytes is the maximum size of a commit record that can be read.
 const maxRecordBytes = 64 << 20
 
-// record is the file whose creation decides a commit.
+// `record` is a commit record. A commit takes effect when the record's file is created.
 type record struct {
 	Checkpoint int64                `json:"checkpoint"`
 	Marker     json.RawMessage      `json:"marker"`
@@ -25,7 +25,7 @@ type record struct {
 	Watermark *int64 `json:"watermark,omitempty"`
 }
 
-// commits is the sequence of a sink id's records, which are numbered from 1 without gaps.
+// `commits` is the sequence of commit records for one sink id. They are numbered from 1 without gaps.
 type commits struct {
 	store storage.DataStore
 	dir   string
@@ -44,8 +44,8 @@ func (c commits) exists(ctx context.Context, number uint64) (bool, error) {
 	return err == nil, err
 }
 
-// newest returns the number of the newest record, or 0. It searches in growing steps from a number that was the newest before, because a
-// listing would grow with the age of the job.
+// `newest` returns the number of the newest record, or 0. It probes in growing steps from `number`, which was the newest at some
+// point, because a listing would grow with the age of the job.
 func (c commits) newest(ctx context.Context, number uint64) (uint64, error) {
 	ok, err := c.exists(ctx, number)
 	if !ok {
@@ -61,7 +61,7 @@ func (c commits) newest(ctx context.Context, number uint64) (uint64, error) {
 	return number, err
 }
 
-// read returns a record, or an error of the kind storage.ErrCorrupt if the file is not one.
+// read returns a record, or an error of the kind storage.ErrCorrupt if the file is not a valid record.
 func (c commits) read(ctx context.Context, number uint64) (r record, err error) {
 	f, err := c.store.Stat(ctx, c.name(number))
 	if err != nil {
@@ -95,7 +95,7 @@ func (c commits) create(ctx context.Context, number uint64, r record) (bool, err
 	return err == nil, err
 }
 
-// checkConditional refuses a store that overwrites a file which should be created only if it is absent.
+// checkConditional refuses a store that does not honour create-if-absent writes.
 func checkConditional(ctx context.Context, store storage.DataStore) error {
 	for range 2 {
 		if err := store.PutIfAbsent(ctx, storage.PrivateDir+"/probe", nil); errors.Is(err, storage.ErrExists) {

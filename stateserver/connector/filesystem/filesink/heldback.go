@@ -8,11 +8,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-const longestMonthMs = 32 * 24 * 3_600_000 // with room for a change of the clocks
+const longestMonthMs = 32 * 24 * 3_600_000 // leaves room for a daylight saving change
 
-// completeThrough returns the time up to which the sink has all its rows, once its subtasks have passed a data time (rule U9).
+// completeThrough returns the time up to which the sink has all its rows, once its subtasks have passed dataTime (rule U9).
 //
-// The timestamps of later rows are newer than that data time, except within a window's lateness. But a column may have the time of
+// The timestamps of later rows are newer than that data time, except within a window's lateness. But a column may hold the time of
 // any record that a window or a join upstream of the sink still holds, or the start of its window.
 func (t *target) completeThrough(dataTime int64) int64 {
 	if dataTime == math.MaxInt64 {
@@ -39,8 +39,8 @@ func (t *target) completeThrough(dataTime int64) int64 {
 	return least
 }
 
-// notHeld returns the time up to which an operator holds no record, when it has emitted its results up to a time. A session can be of any
-// length, so only its last record is accounted for.
+// notHeld returns the time up to which an operator holds no records, given that it has emitted its results up to `emitted`. A
+// session can be of any length, so only its last record is accounted for.
 func notHeld(d *holdfastv1.OperatorDefinition, emitted int64) int64 {
 	w := d.GetWindows()
 	switch {
@@ -58,5 +58,5 @@ func notHeld(d *holdfastv1.OperatorDefinition, emitted int64) int64 {
 	return min(emitted, layout.FirstAfter(emitted+1).Start-1)
 }
 
-// earlier subtracts a duration that is not negative, and stops at the beginning of time.
+// `earlier` subtracts a non-negative duration from a time, saturating at the smallest int64.
 func earlier(at, duration int64) int64 { return max(at, math.MinInt64+duration) - duration }

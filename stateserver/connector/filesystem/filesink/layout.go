@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// checkLayout refuses partitions that are probably a mistake. Only the rows can show that, because they need not have declared columns. A
-// directory that has such partitions already keeps getting them.
+// checkLayout refuses a partition layout that is probably a mistake. Only the rows can reveal such a mistake, because their columns
+// need not be declared. If the directory already has such partitions, the layout is accepted.
 func (s *staging) checkLayout(ctx context.Context) error {
 	if s.laidOut || s.sample == nil {
 		return nil
@@ -35,7 +35,7 @@ func (s *staging) checkLayout(ctx context.Context) error {
 	return nil
 }
 
-// unknownColumn describes the mistake if a level has a column that neither the declared columns nor the rows have.
+// unknownColumn describes the mistake if a level names a column that is neither declared nor present in the rows.
 func (s *staging) unknownColumn(l level, present bool) (key, problem string) {
 	if present || slices.Contains(s.columns, l.column) {
 		return "", ""
@@ -65,7 +65,7 @@ func (s *staging) hiddenColumn() (key, problem string) {
 	return "", ""
 }
 
-// hasPartitions reports whether the sink's directory has a file in a partition of the key.
+// hasPartitions reports whether the sink's directory contains a file in a partition with the given key.
 func (t *target) hasPartitions(ctx context.Context, key string) (bool, error) {
 	element := "/" + string(appendEscaped(nil, []byte(key))) + "="
 	for f, err := range t.store.List(ctx, "", 0) {

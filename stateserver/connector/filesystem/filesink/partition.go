@@ -15,7 +15,7 @@ import (
 const (
 	// These limits fit file systems, and leave room in the 1,024 bytes of an S3 key.
 	maxElementBytes, maxDirBytes = 255, 640
-	// quarter is a quarter of an hour. Every time zone's offset is a multiple of it, so no partition ends within a quarter.
+	// `quarter` is a quarter of an hour. Every time zone's offset is a multiple of it, so no partition ends within a quarter.
 	quarter = 15 * time.Minute
 )
 
@@ -24,7 +24,8 @@ var layouts = map[string]string{"month": "month=2006-01/", "date": "date=2006-01
 
 var function = regexp.MustCompile(`^(\w+)\s*\(\s*(.*?)\s*\)$`)
 
-// A level is one entry of partition-by. A time function has a layout, and no column if it takes the event time.
+// A level is one entry of partition-by. For a time function, `layout` is set, and `column` is empty if the function uses the event
+// time.
 type level struct{ column, layout string }
 
 func parseLevels(entries []string) (levels []level, _ error) {
@@ -56,13 +57,13 @@ func pathColumns(levels []level) (names []string) {
 type partitioner struct {
 	levels []level
 	conv   rows.Converter
-	// present says for each level whether any row has had its column.
+	// `present` records, for each level, whether any row has contained that level's column.
 	present []bool
-	// dir is the last row's directory, which is empty or ends with a slash. timed is set if the row has a time partition.
+	// `dir` is the last row's directory, which is empty or ends with a slash. `timed` is set if the row has a time partition.
 	dir   []byte
 	timed bool
-	// The field at is the quarter of an hour that contains the last row's time. timeDir holds the directories for that time,
-	// formatted with the field layout.
+	// `at` is the quarter of an hour that contains the last row's time. timeDir holds the directories for that time, formatted with
+	// the field `layout`.
 	at              time.Time
 	timeDir, layout string
 }
@@ -71,7 +72,7 @@ func newPartitioner(c config) *partitioner {
 	return &partitioner{levels: c.levels, present: make([]bool, len(c.levels)), conv: rows.Converter{Zone: cmp.Or(c.Zone, time.UTC)}}
 }
 
-// locate sets p.dir for a row.
+// `locate` sets p.dir to the directory of the given row.
 func (p *partitioner) locate(r publish.Row) error {
 	p.dir, p.timed = p.dir[:0], false
 	for i, l := range p.levels {
@@ -137,7 +138,8 @@ func (p *partitioner) appendTime(l level, t time.Time) {
 	p.dir, p.timed = append(p.dir, p.timeDir...), true
 }
 
-// end returns when the last row's time partition ends. Stepping forward is right for hours that a zone skips or repeats.
+// `end` returns the time at which the last row's time partition ends. It steps forward through time, which correctly handles hours
+// that a zone skips or repeats.
 func (p *partitioner) end() int64 {
 	t := p.at
 	for t.Format(p.layout) == p.timeDir {

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Settings are the properties of the sink, beside those of its format.
+// Settings holds the properties of the sink, other than those of its format.
 type Settings struct {
 	PartitionBy []string        `key:"partition-by" doc:"Columns that name subdirectories, and at most one of month(COLUMN), date(COLUMN) and hour(COLUMN). Without a column, these take the record's event time."`
 	FileSize    flinkunits.Size `key:"sink.rolling-policy.file-size" default:"128 mb" min:"1 kb" max:"64 gb" doc:"Rows are written once they make about this many bytes of files."`
@@ -34,7 +34,7 @@ type config struct {
 	url    string
 	format rows.FileFormat
 	levels []level
-	// columns are the declared ones, if any.
+	// `columns` lists the declared columns, if any.
 	columns []string
 }
 
@@ -133,7 +133,7 @@ func explain(url string, err error) error {
 	if e, ok := errors.AsType[*storage.Error](err); ok {
 		err = withoutPartitions(url, e, err)
 	}
-	// A missing file can be the work of another publisher's sweep.
+	// Another publisher's sweep may have removed a missing file.
 	if storage.Permanent(err) && !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, context.Canceled) || errors.Is(err, syscall.ENOTDIR) {
 		return &publish.Problem{Message: err.Error(), Err: err}
 	}
@@ -154,7 +154,7 @@ func withoutPartitions(url string, e *storage.Error, err error) error {
 	}
 	if errno, ok := errors.AsType[syscall.Errno](e.Err); ok {
 		hidden.Err = errno
-	} else if e.Err != nil && strings.ContainsAny(e.Err.Error(), "=%") { // a request's URL, or an answer that repeats the key
+	} else if e.Err != nil && strings.ContainsAny(e.Err.Error(), "=%") { // the text includes a request's URL, or a response that repeats the key
 		hidden.Err = errors.Unwrap(e.Err)
 	}
 	return &hidden

@@ -35,7 +35,7 @@ func (s *spill) add(dir string, partition int, r publish.Row) (err error) {
 	return err
 }
 
-// each yields the rows in order. A row's value is valid until the next row.
+// `each` yields the rows in order. A row's value is valid until the next row.
 func (s *spill) each(yield yieldRow) error {
 	err := s.w.Flush()
 	in := bufio.NewReaderSize(io.NewSectionReader(s.file, 0, math.MaxInt64), 256<<10)

@@ -28,7 +28,7 @@ const (
 
 // partition is one directory of a commit.
 type partition struct {
-	number int // in the order of first appearance
+	number int // partitions are numbered in order of first appearance
 	dir    string
 	timed  bool
 	end    int64 // the end of a time partition, in ms
@@ -58,7 +58,7 @@ type staging struct {
 	unchecked, written int64
 }
 
-// stage writes the rows of a commit into invisible files.
+// `stage` writes the rows of a commit into files that readers cannot see yet.
 func (t *target) stage(ctx context.Context, out *publish.Output) ([]storage.StagedFile, error) {
 	s := &staging{
 		target: t, out: out, name: fmt.Sprintf("%s%08d-%.8s", t.prefix, t.number+1, strings.ToLower(rand.Text())),
@@ -117,11 +117,11 @@ func (s *staging) partitionOf(r publish.Row) (*partition, error) {
 	return p, nil
 }
 
-// yieldRow takes a row with the number of its partition.
+// yieldRow is a callback that receives a row and the number of its partition.
 type yieldRow func(partition int, r publish.Row) error
 
-// writeAll writes the rows of maxOpen partitions, starting at the partition number in the parameter first. It spills the other rows
-// to local files by the next digit of their partition's number, and then does the same with each of those files. The parameter unit
+// writeAll writes the rows of maxOpen partitions, starting at the partition number in the parameter `first`. It spills the other rows
+// to local files by the next digit of their partition's number, and then does the same with each of those files. The parameter `unit`
 // is the weight of that digit.
 func (s *staging) writeAll(ctx context.Context, first, unit int, each func(yieldRow) error) error {
 	var spills [maxOpen]spill
@@ -219,7 +219,7 @@ func (s *staging) finishFile(f storage.Stager) error {
 	return err
 }
 
-// letter is a line of a file below _rejected. A value that is not UTF-8 is in Bytes.
+// `letter` is a dead letter: one line of a file under _rejected. A value that is not UTF-8 is stored in Bytes.
 type letter struct {
 	Checkpoint uint64 `json:"checkpoint"`
 	Record     uint64 `json:"record"`
@@ -229,7 +229,8 @@ type letter struct {
 	Bytes      []byte `json:"value_base64,omitempty"`
 }
 
-// failed sets a row aside if the error rejects it and the job allows that. Otherwise it returns an error.
+// `failed` handles the error for one row. It sets the row aside if the error is a rejection of that row and the job allows
+// rejections. Otherwise it returns an error.
 func (s *staging) failed(ctx context.Context, r publish.Row, cause error) error {
 	rejection, ok := errors.AsType[*rows.Rejection](cause)
 	if !ok {

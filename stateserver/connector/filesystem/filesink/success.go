@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// openPartitions notes the time partitions that have no _SUCCESS yet. Each is a file whose name begins with the partition's end, and whose
-// content is the partition's directory.
+// openPartitions tracks the time partitions that have no _SUCCESS yet. Each is recorded as a file whose name begins with the
+// partition's end, and whose content is the partition's directory.
 type openPartitions struct {
 	store storage.DataStore
 	dir   string
@@ -32,7 +32,7 @@ func (o openPartitions) put(ctx context.Context, name, content string) error {
 	return nil
 }
 
-// complete writes _SUCCESS into the partitions whose last millisecond the watermark has reached.
+// `complete` writes _SUCCESS into the partitions whose last millisecond the watermark has reached.
 func (o openPartitions) complete(ctx context.Context, watermark int64) error {
 	for f, err := range o.store.List(ctx, o.dir, 1) {
 		if err != nil {

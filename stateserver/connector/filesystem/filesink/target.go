@@ -25,7 +25,7 @@ import (
 const (
 	// maxShrinking limits the assumed ratio of output bytes to file bytes.
 	maxShrinking = 16
-	// revealers is how many files are revealed at once.
+	// `revealers` is the number of files that are made visible concurrently.
 	revealers = 8
 )
 
@@ -37,21 +37,21 @@ type target struct {
 	temp    string
 	commits commits
 	open    openPartitions
-	// prefix begins the names of the sink's files, and is followed by the commit's number.
+	// `prefix` is the start of the sink's file names. The commit's number follows it.
 	prefix string
-	// shrinking is the ratio of output bytes to file bytes in the last commit.
+	// `shrinking` is the ratio of output bytes to file bytes in the last commit.
 	shrinking float64
 
 	checked bool
 	laidOut bool   // the partition layout has been checked against the rows of a commit
 	number  uint64 // the number of the newest known record
-	// The field finished is the marker of the newest known record, once this publisher has revealed its files.
+	// The field `finished` is the marker of the newest known record, once this publisher has revealed its files.
 	finished *publish.Marker
 }
 
 var unsafeInName = regexp.MustCompile(`[^A-Za-z0-9_]+`)
 
-// slug returns a safe file name that shows some of a text, and differs for different identities.
+// `slug` returns a safe file name that includes part of `text` and is unique to `identity`.
 func slug(text, identity string) string {
 	return fmt.Sprintf("%.48s-%.8x", unsafeInName.ReplaceAllString(text, "-"), sha256.Sum256([]byte(identity)))
 }
@@ -132,7 +132,8 @@ func (t *target) commit(ctx context.Context, next publish.Marker, out *publish.O
 			return err
 		}
 	}
-	// From here on only a sweep may remove the staged files: a refusal can be the answer to a request that was sent twice.
+	// From here on only a sweep may remove the staged files: the store may refuse a retried request even though the first one
+	// succeeded.
 	if won, err := t.commits.create(ctx, t.number+1, r); err != nil {
 		return err
 	} else if !won {
@@ -159,7 +160,7 @@ func watermarkOf(out *publish.Output) (watermark *int64) {
 	return watermark
 }
 
-// reveal makes the files of a record visible, and returns the name of one that is neither staged nor present.
+// `reveal` makes the files of a record visible. If a file is neither staged nor already visible, it returns that file's name.
 func (t *target) reveal(ctx context.Context, r record) (missing string, _ error) {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(revealers)
@@ -180,7 +181,8 @@ func (t *target) reveal(ctx context.Context, r record) (missing string, _ error)
 	return cmp.Or(names...), err
 }
 
-// finish completes the partitions of the newest record, whose files are revealed, and removes what other attempts have staged.
+// `finish` marks the newest record's partitions as complete, and removes the files that other attempts have staged. The record's
+// files must already be visible.
 func (t *target) finish(ctx context.Context, r record, m publish.Marker) error {
 	if r.Watermark != nil && len(t.levels) > 0 {
 		if err := t.open.complete(ctx, t.completeThrough(*r.Watermark)); err != nil {
@@ -194,7 +196,7 @@ func (t *target) finish(ctx context.Context, r record, m publish.Marker) error {
 	return nil
 }
 
-// obsolete reports whether a staged file belongs to a commit of this sink whose number has already been used.
+// `obsolete` reports whether a staged file belongs to a commit of this sink whose number has already been used.
 func (t *target) obsolete(base string) bool {
 	rest, ours := strings.CutPrefix(base, t.prefix)
 	digits, _, _ := strings.Cut(rest, "-")

@@ -23,8 +23,8 @@ func (e *gapError) Error() string {
 
 func (e *gapError) Unwrap() error { return e.at }
 
-// gap returns the error for a file whose rest cannot be read, or nil if the user has accepted that. Consent does not cover files
-// that appear later.
+// `gap` returns the error for a file whose remainder cannot be read, or nil if the user has accepted that loss. The user's consent
+// does not cover files that appear later.
 func (r *reader) gap(id fileID, kind source.Gap, what string) error {
 	if r.options.AcceptGap && r.listings == 1 {
 		r.options.Notice("gap", what+"; the gap was accepted, so the rest of that file is skipped")
@@ -34,12 +34,12 @@ func (r *reader) gap(id fileID, kind source.Gap, what string) error {
 	return &gapError{what, &source.OffsetOutOfRangeError{Topic: splitTopic, Partition: r.options.Splits[i].Partition, Offset: r.offsets[i], First: r.offsets[i], Gap: kind}}
 }
 
-// storeFailure returns the error of Poll for an error of a store.
+// storeFailure converts a store's error into the error that Poll returns.
 func storeFailure(err error) error {
 	switch {
 	case errors.Is(err, storage.ErrAccessDenied):
 		return &source.UnreadableError{Reason: err.Error()}
-	case errors.Is(err, io.EOF): // the end of a connection must not pass for the end of the source
+	case errors.Is(err, io.EOF): // a closed connection must not be mistaken for the end of the source
 		return errors.New(err.Error())
 	}
 	return err

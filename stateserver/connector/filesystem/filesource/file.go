@@ -21,14 +21,14 @@ import (
 type file struct {
 	storage.DataFile
 	env *connector.Env
-	// dir is the directory that Name is relative to, and url is for messages.
+	// `dir` is the directory that Name is relative to. `url` is used in messages.
 	dir, url string
 	id       fileID
-	// settled is when the file may be read, if it has not changed by then.
+	// `settled` is the time at which the file may be read, if it has not changed by then.
 	settled time.Time
 }
 
-// partition returns the columns that the names of the file's directories give.
+// `partition` returns the column values that are encoded in the file's directory names.
 func (f *file) partition() (all []rows.PartitionValue) {
 	own := strings.Count(strings.TrimSuffix(f.dir, "/"), "/")
 	elements := strings.Split(strings.TrimSuffix(f.dir, "/")+"/"+f.Name, "/")
@@ -42,7 +42,7 @@ func (f *file) partition() (all []rows.PartitionValue) {
 
 var escape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
 
-// unescape undoes the escapes of Hive. Any other percent sign stays.
+// `unescape` undoes Hive's escaping. Any other percent sign is left unchanged.
 func unescape(name string) string {
 	return escape.ReplaceAllStringFunc(name, func(code string) string {
 		b, _ := hex.DecodeString(code[1:]) // the pattern has checked it
@@ -63,14 +63,14 @@ func hash(s string) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// content reads one version of a file. Consecutive reads share a request.
+// `content` reads one version of a file. Consecutive reads share a request.
 type content struct {
 	ctx   context.Context
 	store storage.DataStore
 	file  storage.DataFile
 
 	mu sync.Mutex
-	// body is nil, or continues at offset.
+	// `body` is the open response, positioned at `offset`, or nil.
 	body   io.ReadCloser
 	offset int64
 	// err is the store's last error. It is kept because a format may wrongly report such an error as damage.
@@ -98,7 +98,7 @@ func (c *content) ReadAt(p []byte, offset int64) (int, error) {
 	return n, nil
 }
 
-// request fills p with a new request.
+// `request` fills p by sending a new request.
 func (c *content) request(p []byte, offset int64) error {
 	c.closeBody()
 	body, err := c.store.Open(c.ctx, c.file, offset)

@@ -13,7 +13,8 @@ import (
 const (
 	// rememberedDays is how long a finished file is remembered after it has vanished.
 	rememberedDays = 7
-	// cursorRoom is the part of a subtask's operator state that finished files leave free.
+	// cursorRoom is the number of bytes of a subtask's operator state that are kept free for cursors. The records of finished files
+	// may not use them.
 	cursorRoom = 8 << 10
 )
 
@@ -24,7 +25,7 @@ func (r *reader) list(ctx context.Context) error {
 	for _, p := range r.paths {
 		err := p.list(ctx, func(f *file) error {
 			switch {
-			case f.Size == 0: // it may be about to get its content
+			case f.Size == 0: // the file may be about to receive its content
 			case r.splitOf(f.id) >= 0:
 				found[f.id] = f
 			default:
@@ -113,7 +114,7 @@ func (r *reader) enqueue(found map[fileID]*file) {
 	}
 }
 
-// updateEnds sets the end of each split to its offset plus the unread bytes of its files. The parameter took is the duration of the
+// updateEnds sets the end of each split to its offset plus the unread bytes of its files. The parameter `took` is the duration of the
 // listing.
 func (r *reader) updateEnds(took time.Duration) {
 	ends := slices.Clone(r.offsets)

@@ -14,15 +14,15 @@ import (
 
 const maxPathBytes = 2048
 
-// path is one of the paths of a source. Without a wildcard it may name a file or a directory, which only a listing can tell.
+// `path` is one of the paths of a source. Without a wildcard it may name a file or a directory, which only a listing can tell.
 type path struct {
 	env *connector.Env
-	// dir is the directory to list, or empty. If pattern is not nil, it selects names below dir. The field depth limits the number
-	// of elements in those names, and 0 means no limit.
+	// `dir` is the directory to list, or empty. If `pattern` is not nil, it selects names below `dir`. The field `depth` limits the
+	// number of elements in those names, and 0 means no limit.
 	dir     string
 	pattern *regexp.Regexp
 	depth   int
-	// parent and name are set if the path may be a single file.
+	// `parent` and `name` are set if the path may be a single file.
 	parent, name string
 }
 
@@ -60,7 +60,7 @@ func parsePath(url string, env *connector.Env) (path, error) {
 // wildcards turns a pattern that regexp.QuoteMeta has quoted into a regular expression.
 var wildcards = strings.NewReplacer(`\*\*/`, `(?:.*/)?`, `\*\*`, `.*`, `\*`, `[^/]*`, `\?`, `[^/]`)
 
-// place returns the URL for which a job needs a grant.
+// `place` returns the URL for which a job needs a grant.
 func (p path) place() string {
 	if p.dir == "" {
 		return storage.JoinURL(p.parent, p.name)
@@ -68,15 +68,15 @@ func (p path) place() string {
 	return strings.TrimSuffix(p.dir, "/") + "/"
 }
 
-// list calls the function take with each file of the path, until that function returns an error.
+// `list` calls `take` for each file that the path matches, until `take` returns an error.
 func (p path) list(ctx context.Context, take func(*file) error) error {
 	if p.name != "" {
 		switch f, err := p.stat(ctx); {
 		case err == nil:
 			return take(newFile(p.env, p.parent, f))
 		case errors.Is(err, storage.ErrAccessDenied) && p.dir != "" && !strings.HasPrefix(p.dir, "file:"):
-			// An S3 key may have permissions only below the prefix. If nothing is there, the path may be a file that the key may
-			// not read.
+			// S3 credentials may grant access only below the prefix. If nothing is there, the path may be a file that the
+			// credentials may not read.
 			denied := err
 			err = p.listDir(ctx, func(f *file) error {
 				denied = nil

@@ -29,7 +29,7 @@ const (
 	// listingPatience is how late a listing may be, on top of twice the last listing's duration, before the ends of the splits
 	// count as unknown.
 	listingPatience = 2500 * time.Millisecond
-	// patientChanges is how often a file may change before a notice says that the source waits for it.
+	// patientChanges is the number of times that a file may change before the source reports that it is waiting for the file.
 	patientChanges = 5
 	// maxInferred is how many different layouts a reader logs.
 	maxInferred = 10
@@ -40,34 +40,34 @@ type reader struct {
 	*fileSource
 	options   source.OpenOptions
 	converter *rows.Converter
-	// batches is the memory of the batches in flight, and decoding is the memory of the open file.
+	// `batches` accounts for the memory of in-flight batches, and `decoding` for the memory of the open file.
 	batches, decoding *budget.Buffer
-	// indexOf has the index in options.Splits for each partition of the reader, and the field offsets counts the bytes read from
-	// each split.
+	// indexOf maps each of the reader's partitions to its index in options.Splits. `offsets` counts the bytes read from each split.
 	indexOf map[uint32]int
 	offsets []int64
 
 	finished finishedFiles
 	cursors  map[fileID]*cursor
-	// changes counts how often each unread file has changed between a listing and its turn.
+	// `changes` counts how many times each unread file has changed between being listed and being opened.
 	changes map[fileID]int
-	// inferred has the layouts that were logged.
+	// `inferred` lists the layouts that have been logged.
 	inferred []string
-	// warned is set once a file has had a warning.
+	// `warned` is set once a warning about a file has been reported.
 	warned bool
 
-	// queue has the files to read. content and rows belong to the first one, and are nil until that is opened.
+	// `queue` lists the files to read. `content` and `rows` belong to the first file, and are nil until that file is opened.
 	queue   []*file
 	content *content
 	rows    rows.Reader
 
 	listings    int
 	nextListing time.Time
-	// readFrom is when the files of the last listing may be read. othersHaveFiles is set once a listing has had a file of another reader.
+	// readFrom is when the files of the last listing may be read. othersHaveFiles is set once a listing has found a file that
+	// belongs to another reader.
 	readFrom        time.Time
 	othersHaveFiles bool
 
-	// mu guards the fields ends and endsUntil. The ends are -1 before the first listing, and endsUntil is zero if they never become
+	// mu guards the fields `ends` and endsUntil. The ends are -1 before the first listing, and endsUntil is zero if they never become
 	// stale.
 	mu        sync.Mutex
 	ends      []int64
@@ -111,7 +111,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 	return r.leave(f, err)
 }
 
-// waitsUntil reports whether a moment is still in the future, and if so sleeps briefly.
+// waitsUntil reports whether the given time is still in the future, and if so sleeps briefly.
 func (r *reader) waitsUntil(ctx context.Context, moment time.Time) bool {
 	wait := moment.Sub(r.now())
 	if wait <= 0 {
@@ -124,12 +124,12 @@ func (r *reader) waitsUntil(ctx context.Context, moment time.Time) bool {
 	return true
 }
 
-// findFiles lists the files, if that is due.
+// findFiles lists the files if a listing is due.
 func (r *reader) findFiles(ctx context.Context) error {
 	if r.waitsUntil(ctx, r.nextListing) {
 		return nil
 	}
-	if !r.bounded() { // all subtasks look at the same moments, so that none moves event time past the files of another
+	if !r.bounded() { // all subtasks list at the same times, so that none advances event time past another's files
 		r.nextListing = r.now().Truncate(r.Watch).Add(r.Watch)
 	}
 	if err := r.list(ctx); err != nil {
@@ -175,7 +175,7 @@ func (r *reader) open(ctx context.Context, f *file) error {
 	return err
 }
 
-// logInferred logs what the format has found out about the open file, unless an earlier file was the same.
+// logInferred logs the layout that the format has inferred for the open file, unless an earlier file had the same layout.
 func (r *reader) logInferred(f *file) {
 	inferrer, ok := r.rows.(rows.Inferrer)
 	if !ok || len(r.inferred) == maxInferred {
@@ -199,7 +199,7 @@ func (r *reader) warnOnce(f *file) {
 	}
 }
 
-// postpone notes that a file has changed before any of it was read, and reports a file that keeps changing.
+// `postpone` records that a file has changed before any of it was read, and reports a file that keeps changing.
 func (r *reader) postpone(f *file) {
 	r.changes[f.id]++
 	if r.changes[f.id] == patientChanges {
@@ -245,7 +245,8 @@ func (r *reader) advance(f *file, bytes int64) {
 	}
 }
 
-// leave takes the current file out of the queue after its end, or after an error that does not end the attempt.
+// `leave` removes the current file from the queue. It is called at the end of the file, or after an error that does not end the
+// attempt.
 func (r *reader) leave(f *file, cause error) (err error) {
 	if r.content == nil {
 		return storeFailure(cause)

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// Settings are the properties of the source, besides those of its format.
+// Settings holds the properties of the source, other than those of its format.
 type Settings struct {
 	Watch     time.Duration `key:"source.monitor-interval" min:"10 ms" doc:"How often to look for new files. Without it, the source ends when it has read all files."`
 	Splits    int           `key:"source.splits" default:"16" min:"1" max:"1024" doc:"The number of groups into which files are divided, and so the highest useful parallelism."`
@@ -73,7 +73,7 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 	if s.EventTime, err = timeColumn(s.EventTime, spec.Properties["columns"]); err != nil {
 		return nil, err
 	}
-	// A type whose fields have no notation as columns only loses the matching of names.
+	// If the type's fields cannot be expressed as columns, the only effect is that names are not matched.
 	if fileformat.SetRowType(s.format, spec.RowType) == nil && spec.Properties["columns"] == "" {
 		field, _ := timeColumn(s.EventTime, spec.RowType) // the type need not have that column
 		s.EventTime = cmp.Or(field, s.EventTime)
@@ -91,7 +91,7 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 	return s, nil
 }
 
-// timeColumn returns the name that the column of event time has in rows. Declared columns may be spelled differently than in the file.
+// timeColumn returns the name of the event-time column in rows. Declared columns may be spelled differently than in the file.
 func timeColumn(name, declaration string) (string, error) {
 	if name == "" || declaration == "" {
 		return name, nil
@@ -119,7 +119,8 @@ func (s *fileSource) HoldsTime() bool { return true }
 // errFound ends a listing at its first file.
 var errFound = errors.New("found a file")
 
-// DiscoverSplits implements source.Source. The files of a restored job may all have been moved away, so only a new one needs a match.
+// DiscoverSplits implements source.Source. The files of a restored job may all have been moved away, so only a new job needs a
+// matching file.
 func (s *fileSource) DiscoverSplits(ctx context.Context, options source.DiscoverOptions) ([]source.Split, error) {
 	for i := 0; i < len(s.paths) && s.bounded() && !options.Restored; i++ {
 		switch err := s.paths[i].list(ctx, func(*file) error { return errFound }); {

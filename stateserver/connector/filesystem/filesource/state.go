@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// The first byte of an element of the state says what follows: entries of finished files, or the JSON of a cursor.
+// The first byte of a state element says what follows: entries for finished files, or a cursor as JSON.
 const tagFinished, tagCursor = 'F', 'C'
 
 // cursor records how far an unfinished file has been read.
@@ -16,26 +16,27 @@ type cursor struct {
 	ID      fileID `json:"id,string"`
 	URL     string `json:"url"`
 	Version string `json:"version"`
-	// Position belongs to the format, and Bytes is the part of the file's size that the offset of its split includes.
+	// Position is opaque and defined by the format. Bytes is the number of the file's bytes that its split's offset already
+	// includes.
 	Position []byte `json:"position"`
 	Bytes    int64  `json:"bytes"`
 }
 
-// The type finished records a file that has been read completely.
+// The type `finished` records a file that has been read completely.
 type finished struct {
-	// version is a hash, which only decides whether a change is reported.
+	// `version` is a hash of the file's version. It only decides whether a change is reported.
 	version uint16
-	// missingSince is the day since 1970 from which listings have lacked the file, or 0.
+	// missingSince is the day on which the file disappeared from listings, in days since 1970, or 0.
 	missingSince uint16
 }
 
-// entryBytes is the stored size of a finished file, with its id.
+// entryBytes is the stored size of the entry for a finished file, including its id.
 const entryBytes = 12
 
 // finishedFiles holds the finished files of a reader.
 type finishedFiles struct {
 	byID map[fileID]finished
-	// encoded is nil if it must be rebuilt. Checkpoints share its bytes, so it may only be appended to.
+	// `encoded` is nil if it must be rebuilt. Checkpoints share its bytes, so it may only be appended to.
 	encoded []byte
 }
 
@@ -80,7 +81,7 @@ func (r *reader) State() [][]byte {
 	return elements
 }
 
-// restore takes the files of this reader's splits from the state of all readers.
+// `restore` picks the files of this reader's splits out of the state of all readers.
 func (r *reader) restore(elements [][]byte) error {
 	r.finished.byID, r.cursors = map[fileID]finished{}, map[fileID]*cursor{}
 	for _, e := range elements {

@@ -27,7 +27,7 @@ func (s *Server) StartReplica() *Server {
 	return replica
 }
 
-// AwaitReplayed waits until a standby has all that its primary has written so far.
+// AwaitReplayed waits until a standby has replayed everything that its primary has written so far.
 func (s *Server) AwaitReplayed(primary *Server) {
 	s.t.Helper()
 	position := primary.Query(s.t, "SELECT pg_current_wal_lsn()")[0]
@@ -36,7 +36,8 @@ func (s *Server) AwaitReplayed(primary *Server) {
 	}, s.Log)
 }
 
-// MoveTo restarts a standby that was killed at the address of a primary that is gone, as if the name of that primary now led to it.
+// MoveTo restarts a killed standby on the address of a primary that is gone, as if the primary's host name now pointed to the
+// standby.
 func (s *Server) MoveTo(address string) {
 	s.t.Helper()
 	s.Address = address

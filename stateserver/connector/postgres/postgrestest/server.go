@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
-// Password belongs to the user app, who owns the database shop. The superuser postgres needs none.
+// Password is the password of the user `app`, who owns the database `shop`. The superuser `postgres` needs no password.
 const Password = "s3cret-of-app"
 
 const patience = time.Minute
@@ -64,7 +64,7 @@ func (s *Server) stop() {
 	}
 }
 
-// URL returns the address of the database for the user app.
+// URL returns the address of the database for the user `app`.
 func (s *Server) URL() string { return "postgres://app@" + s.Address + "/shop" }
 
 // Pid returns the id of the server's main process.
@@ -74,7 +74,7 @@ func (s *Server) Pid() int { return s.process.Pid() }
 func (s *Server) Kill() {
 	pid := s.process.Pid()
 	_ = s.process.Signal(syscall.SIGSTOP)                                        // so that it neither starts nor reaps a child
-	children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid)) // without this file, they end by themselves
+	children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid)) // if this file is missing, the children exit on their own
 	for field := range strings.FieldsSeq(string(children)) {
 		if backend, err := strconv.Atoi(field); err == nil {
 			_ = syscall.Kill(backend, syscall.SIGKILL)
@@ -95,7 +95,7 @@ func (s *Server) Restart(settings ...string) {
 	s.process = s.run("postgres", args...)
 	await.Until(s.t, patience, "PostgreSQL to accept connections", func() bool {
 		select {
-		case <-s.process.Done(): // a process of the killed server still had its memory
+		case <-s.process.Done(): // a process of the killed server still held the shared memory
 			s.process = s.run("postgres", args...)
 		default:
 		}
@@ -104,7 +104,7 @@ func (s *Server) Restart(settings ...string) {
 	}, s.Log)
 }
 
-// StartPgBouncer starts a pooler in transaction mode, and returns the URL of the database through it.
+// StartPgBouncer starts a pooler in transaction mode, and returns the URL that reaches the database through the pooler.
 func (s *Server) StartPgBouncer() string {
 	s.t.Helper()
 	address := testport.Free(s.t, 1)[0]
@@ -119,7 +119,8 @@ func (s *Server) StartPgBouncer() string {
 	return "postgres://app@" + address + "/shop"
 }
 
-// Query runs statements as the user app, and returns a line for each row, with | between the columns. "RESET ROLE" makes the user postgres.
+// Query runs statements as the user `app`, and returns a line for each row, with | between the columns. "RESET ROLE" switches to
+// the user `postgres`.
 func (s *Server) Query(t testing.TB, sql string) []string {
 	t.Helper()
 	out, err := s.psql("shop", "SET ROLE app; SET TimeZone = UTC;\n"+sql)
@@ -150,7 +151,7 @@ func (s *Server) WriteFile(name, content string) {
 	s.own(filepath.Join(s.dir, name))
 }
 
-// The user nobody runs the servers if the tests run as root, because the servers refuse to run as root.
+// The user `nobody` runs the servers if the tests run as root, because the servers refuse to run as root.
 const nobody = 65534
 
 func (s *Server) own(path string) {
@@ -175,7 +176,7 @@ func (s *Server) run(program string, args ...string) *child.Process {
 	return p
 }
 
-// programs returns the directory with the programs, which scripts/postgres.sh fetches on first use.
+// `programs` returns the directory that holds the server binaries, which scripts/postgres.sh fetches on first use.
 var programs = sync.OnceValues(func() (string, error) {
 	module, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {

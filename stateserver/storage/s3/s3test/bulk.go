@@ -22,7 +22,7 @@ type content struct {
 	Size         int
 }
 
-// list lists a bucket in one page.
+// `list` lists a bucket's objects in a single page.
 func (s *Server) list(w http.ResponseWriter, bucket, prefix string) {
 	out := struct {
 		XMLName  xml.Name `xml:"ListBucketResult"`
@@ -133,7 +133,7 @@ func (s *Server) multipart(w http.ResponseWriter, r *http.Request, key string) {
 	}
 }
 
-// bodyOf reads a body, which without TLS comes in signed chunks.
+// bodyOf reads a request body. Without TLS, the body arrives in signed chunks.
 func bodyOf(r *http.Request) ([]byte, error) {
 	if !strings.HasPrefix(r.Header.Get("X-Amz-Content-Sha256"), "STREAMING-") {
 		return io.ReadAll(r.Body)

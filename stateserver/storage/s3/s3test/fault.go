@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Fault interferes with a request. It returns true if it has answered the request; otherwise the server does.
+// Fault interferes with a request. It returns true if it has answered the request; otherwise the server answers.
 type Fault func(s *Server, w http.ResponseWriter, r *http.Request) (answered bool)
 
 // Inject starts a fault, and returns a function that ends it.
@@ -23,7 +23,7 @@ func (s *Server) Inject(f Fault) (lift func()) {
 	}
 }
 
-// Refuse answers with an S3 error.
+// Refuse returns a fault that answers with an S3 error.
 func Refuse(status int, code, message string) Fault {
 	return func(_ *Server, w http.ResponseWriter, r *http.Request) bool {
 		refuse(w, r, status, code, message)
@@ -31,7 +31,7 @@ func Refuse(status int, code, message string) Fault {
 	}
 }
 
-// Slow answers each request late.
+// Slow returns a fault that delays each response.
 func Slow(delay time.Duration) Fault {
 	return func(s *Server, _ http.ResponseWriter, r *http.Request) bool {
 		select {
@@ -43,7 +43,7 @@ func Slow(delay time.Duration) Fault {
 	}
 }
 
-// Stall sends half of each object, and then keeps the connection open without sending.
+// Stall returns a fault that sends half of each object, and then keeps the connection open without sending more.
 func Stall() Fault {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) bool {
 		s.mu.Lock()

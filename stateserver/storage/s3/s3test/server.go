@@ -17,7 +17,7 @@ import (
 
 // Server is an S3 server that keeps objects in memory and accepts any bucket. Requests must be signed, but the signature is not verified.
 type Server struct {
-	// URL is its endpoint, for s3.endpoint.
+	// URL is the server's endpoint, to be used as s3.endpoint.
 	URL string
 
 	mu       sync.Mutex
@@ -46,7 +46,7 @@ type upload struct {
 	parts map[int][]byte
 }
 
-// New starts a server, which ends with the test.
+// New starts a server that stops when the test ends.
 func New(t testing.TB) *Server {
 	t.Helper()
 	s := &Server{objects: map[string]object{}, uploads: map[string]*upload{}, faults: map[int]Fault{}, closing: make(chan struct{})}
@@ -126,7 +126,7 @@ func (s *Server) keyOf(r *http.Request) string {
 	return path
 }
 
-// object is one object.
+// `object` serves a request for one object.
 func (s *Server) object(w http.ResponseWriter, r *http.Request, key string) {
 	switch r.Method {
 	case http.MethodPut:

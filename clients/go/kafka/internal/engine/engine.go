@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// Librdkafka is the librdkafka engine, or nil in a program that does not import it. That package sets it before main runs.
+// Librdkafka is the librdkafka engine, or nil in a program that does not import package librdkafka. That package sets this variable
+// before main runs.
 var Librdkafka Engine
 
 // Module is the import path that provides [Librdkafka].
@@ -25,7 +26,7 @@ type Engine interface {
 	Writer(WriterOptions) (sink.Writer, error)
 }
 
-// ClientOptions are the options that every Kafka client has, and all that a reader needs.
+// ClientOptions are the options common to all Kafka clients. A reader needs no other options.
 type ClientOptions struct {
 	// Properties are librdkafka's.
 	Properties map[string]string
@@ -42,7 +43,8 @@ type WriterOptions struct {
 	Notify func()
 	// Topic is the destination of records that name no topic.
 	Topic string
-	// NotWritten returns the error, without secrets, for a record that can never be written to a topic. An empty topic means Topic.
+	// NotWritten returns the error, without secrets, for a record that can never be written to a topic. An empty `topic` argument
+	// stands for the Topic field.
 	NotWritten func(topic string, err error) error
 	// NoAnswer is called when brokers do not answer.
 	NoAnswer func(error)
@@ -53,18 +55,18 @@ type Reader interface {
 	// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, their
 	// indexes follow those of the existing splits.
 	Add([]source.Split)
-	// Poll appends records to b, up to the number in the parameter most, and stops soon after maxBytes bytes.
+	// Poll appends at most `most` records to b. It stops soon after it has appended maxBytes bytes.
 	//
 	// # Errors
 	//
-	// An error that a broker has sent wraps an error of package kerr. [ErrFatal] means that the reader cannot be used any more. Any
-	// other error means that no broker answers.
+	// Errors sent by a broker wrap an error from package kerr. [ErrFatal] means that the reader cannot be used any more. Any other
+	// error means that no broker answers.
 	Poll(ctx context.Context, b *source.Batch, most, maxBytes int) error
 	// Done reports whether every split has reached its stop offset.
 	Done() bool
 	// Positions appends the next read position of each split.
 	Positions(dst []source.Position) []source.Position
-	// HighWatermarks appends the offset after the last record of each split, -1 where it is not known yet.
+	// HighWatermarks appends the offset after the last record of each split, or -1 if that offset is not known yet.
 	HighWatermarks(dst []int64) []int64
 	Close()
 }

@@ -8,7 +8,7 @@ type Generations struct {
 	Notify func() // as in sink.OpenOptions
 
 	mu sync.Mutex
-	// The field open holds the number of open records of each generation, from the oldest open generation to the current one.
+	// `open` holds the number of unwritten records in each generation, from the oldest open generation to the current one.
 	open  []int
 	first uint64
 	err   error
@@ -28,7 +28,7 @@ func (g *Generations) Add(n int) uint64 {
 	return g.first + uint64(len(g.open)) - 1
 }
 
-// Done completes one record of a generation, and calls notify if it was the last.
+// Done marks one record of a generation as complete. It calls `notify` if that record was the generation's last.
 func (g *Generations) Done(generation uint64) {
 	g.mu.Lock()
 	i := int(generation - g.first)

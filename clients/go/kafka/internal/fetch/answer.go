@@ -17,7 +17,7 @@ type answer struct {
 	raw     []byte // complete batches that have not been started
 	records records
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction // by first offset
-	// open holds the producers that have an aborted transaction at this position in the log.
+	// `open` holds the producers whose aborted transactions span this position in the log.
 	open map[int64]struct{}
 }
 
@@ -54,7 +54,7 @@ func wholeBatches(raw []byte) (whole []byte, next int64, epoch int32) {
 	}
 }
 
-// nextBatch loads the records of the answer's next batch, which may be empty. The result more is false if no batch is left.
+// nextBatch loads the records of the answer's next batch, which may be empty. The result `more` is false if no batch is left.
 func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err error) {
 	if len(a.raw) == 0 {
 		return false, nil
@@ -86,8 +86,8 @@ func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err erro
 	return true, nil
 }
 
-// skips reports whether a batch belongs to an aborted transaction. An aborted transaction of a producer begins at its first offset
-// and ends at the next control batch of that producer.
+// `skips` reports whether a batch belongs to an aborted transaction. An aborted transaction of a producer begins at its first
+// offset and ends at the next control batch of that producer.
 func (a *answer) skips(h *header, b []byte) bool {
 	for len(a.aborted) > 0 && a.aborted[0].FirstOffset <= h.lastOffset {
 		if a.open == nil {
@@ -106,7 +106,7 @@ func (a *answer) skips(h *header, b []byte) bool {
 	return aborted && h.is(transactionalBit)
 }
 
-// isAbort reads the key of a control record: a version and a type, of which 0 is abort.
+// isAbort reports whether a control record is an abort marker. The record's key holds a version and a type, and type 0 means abort.
 func isAbort(b []byte) bool {
 	data := b[headerBytes:]
 	_, at := varint(data, 0)   // length

@@ -14,7 +14,7 @@ const (
 	headerBytes = 61
 	// overhead is the number of bytes at the start of a batch that batchLength does not count.
 	overhead = 12
-	// oldBytes is the minimum size, after those bytes, of a message in the older formats.
+	// oldBytes is the minimum size of a message in the older formats, not counting the first `overhead` bytes.
 	oldBytes = 14
 	// Offsets of fields in the header.
 	atLength, atLeaderEpoch, atMagic, atCRC, atAttributes  = 8, 12, 16, 17, 21

@@ -26,7 +26,7 @@ type unpacker struct {
 	// byBound holds a decompressor for each size limit that was used.
 	byBound map[int]kgo.Decompressor
 	budget  *budget.Buffer // nil outside a node
-	// awaited is set while the budget has granted memory for a large batch.
+	// `awaited` is set while the unpacker holds memory from the budget for a large batch.
 	awaited bool
 }
 
@@ -35,7 +35,7 @@ func newUnpacker(most int) *unpacker {
 	return &unpacker{most: most, byBound: map[int]kgo.Decompressor{}}
 }
 
-// The method within returns a decompressor with the given size limit.
+// `within` returns a decompressor with the given size limit.
 func (u *unpacker) within(bound int) kgo.Decompressor {
 	if d := u.byBound[bound]; d != nil {
 		return d

@@ -12,16 +12,17 @@ import (
 )
 
 const (
-	// endsEvery is how often a leader is asked where its partitions end, and endsLast is how long its answer stays valid.
+	// endsEvery is how often a leader is asked for the end offsets of its partitions, and endsLast is how long its answer stays
+	// valid.
 	endsEvery, endsLast = 500 * time.Millisecond, 2500 * time.Millisecond
-	// endsPatience is the timeout of such a request.
+	// endsPatience is the timeout of a request for end offsets.
 	endsPatience = 10 * time.Second
 	// anyBroker is the broker id for metadata requests, which any broker can answer. It also stands for an unknown leader.
 	anyBroker = -1
 )
 
-// Ends keeps asking each broker where its partitions end. Fetch responses cannot show that a partition has no more records, because a broker
-// that is down sends nothing either, and nothing is fetched while the program is behind. It is safe for concurrent use.
+// Ends polls each broker for the end offsets of its partitions. Fetch responses cannot show that a partition has no more records: a
+// broker that is down also sends nothing, and nothing is fetched while the program is behind. Ends is safe for concurrent use.
 type Ends struct {
 	kafka   *kgo.Client
 	ctx     context.Context
@@ -32,8 +33,7 @@ type Ends struct {
 	begun bool
 	ends  []*end
 	busy  map[int32]bool // brokers with a request in flight
-	// The field partitions has the number of partitions of each topic. The flag grown is set when one of those numbers has
-	// increased.
+	// `partitions` holds each topic's partition count. `grown` is set when one of those counts has increased.
 	partitions map[string]int
 	grown      bool
 }
@@ -43,8 +43,7 @@ type end struct {
 	name
 	leader int32
 	offset int64
-	// The field asked is when the request was sent, and the field at is when its answer arrived. They are zero if there is no
-	// answer.
+	// `asked` is when the request was sent, and `at` is when its answer arrived. Both are zero if there is no answer.
 	asked, at time.Time
 }
 
@@ -85,7 +84,7 @@ func (e *Ends) Recent(dst []int64, since time.Time) []int64 {
 	return dst
 }
 
-// Grown reports whether a topic of the splits has got more partitions since the last call.
+// Grown reports whether any of the splits' topics has gained partitions since the last call.
 func (e *Ends) Grown() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -184,7 +183,7 @@ func (e *Ends) findLeaders(ctx context.Context, ends []*end) {
 	e.askLeaders(moved)
 }
 
-// count notes how many partitions a topic has. The caller holds mu.
+// `count` records how many partitions a topic has. The caller holds mu.
 func (e *Ends) count(topic string, partitions int) {
 	if before := e.partitions[topic]; partitions > before {
 		e.partitions[topic], e.grown = partitions, e.grown || before > 0

@@ -2,7 +2,7 @@ package fetch
 
 import "errors"
 
-// IsFinal reports whether polling again cannot fix an error from Poll. That is so if a broker's data cannot be decoded, or if the
+// IsFinal reports whether an error from Poll is permanent. An error is permanent if a broker's data cannot be decoded, or if the
 // broker has lost records that were already read.
 func IsFinal(err error) bool {
 	var cut *TruncatedError

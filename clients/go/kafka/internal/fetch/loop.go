@@ -9,8 +9,8 @@ import (
 const (
 	// heldAnswers is how many answers of one partition may wait for Poll.
 	heldAnswers = 2
-	// shortWait is the maximum wait of a Fetch request that omits some of the broker's partitions. Those partitions may have room
-	// again in a moment, and the broker answers only one request at a time.
+	// shortWait is the maximum wait of a Fetch request that omits some of the broker's partitions. Those partitions may have buffer
+	// space again soon, and the broker answers only one request at a time.
 	shortWait = 5 * time.Millisecond
 	// firstPause and longestPause bound the pause between retries for a partition that has an error.
 	firstPause, longestPause = 20 * time.Millisecond, time.Second
@@ -57,7 +57,7 @@ func (r *Reader) run() {
 	}
 }
 
-// due returns the requests that may be sent now, and the time until more may become due, or 0 if none will. The caller holds mu.
+// `due` returns the requests that may be sent now, and the time until more may become due, or 0 if none will. The caller holds mu.
 func (r *Reader) due(busy map[int32]bool) (due []*question, wait time.Duration) {
 	r.fit()
 	if r.heldBytes >= r.scaled(r.options.HeldBytes) {

@@ -7,7 +7,7 @@ const (
 	batchCopies = 3
 )
 
-// fit sets the share of its configured sizes that a reader on a node may use now. The caller holds mu.
+// `fit` computes the fraction of the configured buffer sizes that a reader on a node may use now. The caller holds mu.
 func (r *Reader) fit() {
 	if r.memory == nil {
 		return
@@ -20,7 +20,7 @@ func (r *Reader) fit() {
 	_ = r.memory.Keep(max(int64(r.heldBytes)-granted, 0))
 }
 
-// scaled returns the part of a configured size that the reader may use. The caller holds mu.
+// `scaled` reduces a configured size to the number of bytes that the reader may currently use. The caller holds mu.
 func (r *Reader) scaled(bytes int) int { return max(bytes-int(r.shrunk*float64(bytes)), 1) }
 
 // answerBytes returns the size limit of one response. If memory is short, the limit is divided among the brokers. The caller holds
@@ -36,7 +36,8 @@ func (r *Reader) answerBytes() int32 {
 	return int32(r.scaled(int(r.options.MaxBytes) / len(leaders)))
 }
 
-// pollBytes returns how much of maxBytes a poll may append. Between two record batches it releases the memory of a large batch.
+// pollBytes returns the number of bytes that a poll may append, up to maxBytes. If the reader is between record batches, pollBytes
+// also releases the memory held for a large batch.
 func (r *Reader) pollBytes(maxBytes int) int {
 	if r.memory == nil {
 		return maxBytes

@@ -38,7 +38,7 @@ type partition struct {
 	topicID [16]byte
 	// clusterID is the id of the cluster, or empty if unknown. It is checked for topics that have no id.
 	clusterID string
-	// replica is the broker to read from instead of the leader, or -1. The field reconsider is when that choice expires.
+	// `replica` is the broker to read from instead of the leader, or -1. `reconsider` is the time at which that choice expires.
 	replica    int32
 	reconsider time.Time
 	held       int   // number of answers that Poll has not taken yet
@@ -71,7 +71,7 @@ func (p *partition) isElsewhere(m *kmsg.MetadataResponse) bool {
 // atStop reports whether the partition has reached its stop offset. Only the goroutine that calls Poll may call it.
 func (p *partition) atStop() bool { return p.position.NextOffset >= p.stop }
 
-// advance moves the position, never back and never beyond the stop.
+// `advance` moves the position forward, but never beyond the stop offset.
 func (p *partition) advance(next int64, epoch int32) {
 	if next = min(next, p.stop); next > p.position.NextOffset {
 		p.position.NextOffset, p.position.LeaderEpoch = next, epoch
@@ -81,11 +81,11 @@ func (p *partition) advance(next int64, epoch int32) {
 const (
 	// replicaAge is how long a replica is read before the leader may name a better one, like Kafka's metadata.max.age.ms.
 	replicaAge = 5 * time.Minute
-	// The constant shunned is how long the reader stays with the leader after a replica has failed.
+	// `shunned` is how long the reader keeps reading from the leader after a replica has failed.
 	shunned = time.Minute
 )
 
-// follow reads a replica instead of the leader.
+// `follow` makes the reader fetch from the given replica instead of the leader.
 func (p *partition) follow(replica int32) {
 	p.replica, p.reconsider = replica, time.Now().Add(replicaAge)
 }
@@ -95,7 +95,7 @@ func (p *partition) shunReplicas() {
 	p.replica, p.reconsider = -1, time.Now().Add(shunned)
 }
 
-// node returns the broker to ask.
+// `node` returns the broker from which to fetch the partition.
 func (p *partition) node(now time.Time) int32 {
 	if p.replica >= 0 && now.After(p.reconsider) {
 		p.replica = -1
@@ -137,7 +137,7 @@ func (e *PartitionError) Unwrap() error { return e.Err }
 
 // TruncatedError means that a log was truncated below the read position: an unclean election lost records that were acknowledged.
 type TruncatedError struct {
-	// EndOffset is where the log of the last epoch that was read ends now.
+	// EndOffset is the current end offset of the last leader epoch that was read.
 	EndOffset int64
 	Epoch     int32
 }

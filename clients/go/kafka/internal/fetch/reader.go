@@ -23,7 +23,7 @@ type Options struct {
 	MaxWait  time.Duration
 	MinBytes int32
 	// HeldBytes is how many bytes may wait for Poll before fetching pauses (queued.max.messages.kbytes). Responses that are already
-	// in flight can exceed it.
+	// in flight can exceed this limit.
 	HeldBytes int
 	// Rack is the rack of this process (client.rack). The reader may read from a replica in the same rack.
 	Rack string
@@ -65,12 +65,13 @@ type Reader struct {
 	heldBytes  int     // size of the answers that have arrived and are not released
 	released   int     // total size of all released answers
 	feeds      int     // counts how often any partition has received records
-	shrunk     float64 // the share of the configured sizes for which the node has no room
+	shrunk     float64 // the fraction of the configured sizes for which the node has no memory
 
 	wake chan struct{} // signalled when there may be something to fetch
 }
 
-// NewReader creates a reader on the connections of a client, which the caller still owns. On a node, ctx has the memory budget.
+// NewReader creates a reader that uses the given client's connections. The caller still owns the client. On a node, ctx carries the
+// memory budget.
 func NewReader(ctx context.Context, client *kgo.Client, o Options, log *slog.Logger) *Reader {
 	if o.MaxBytes == 0 {
 		o.MaxBytes = defaultMaxBytes
@@ -122,7 +123,7 @@ func (r *Reader) notify() {
 	}
 }
 
-// The method all returns the partitions. The slice is only appended to.
+// `all` returns the partitions. The slice is only appended to.
 func (r *Reader) all() []*partition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -155,8 +156,8 @@ func (r *Reader) Done() bool {
 	return true
 }
 
-// Poll appends records to b, up to the number in the parameter most. It stops after the record that exceeds maxBytes, which may be
-// at most 1 GiB. It returns as soon as it has records, and returns without any after a short while or when ctx ends.
+// Poll appends at most `most` records to b. It stops after the record that takes the total size past maxBytes. maxBytes must not
+// exceed 1 GiB. Poll returns as soon as it has records. It returns without records after a short wait or when ctx ends.
 //
 // # Errors
 //
@@ -222,8 +223,8 @@ func (r *Reader) next(ctx context.Context, wait bool) *answer {
 	}
 }
 
-// choose returns the index of the answer whose partition is furthest back in time, unless another one has waited too long. Partitions then
-// advance together, so windows and joins hold less while a backlog is read. The caller holds mu.
+// choose returns the index of the answer whose partition is furthest back in time, unless another answer has waited too long.
+// Partitions then advance together, so windows and joins hold less state while a backlog is read. The caller holds mu.
 func (r *Reader) choose() int {
 	earliest, oldest := 0, 0
 	for i, a := range r.arrived {

@@ -12,8 +12,9 @@ type records struct {
 	left int32 // how many there are
 }
 
-// take decodes up to len(rows) records, and stops after the first record that exceeds the given room in bytes. It returns the
-// number of those records whose offsets are in [from, to). Their offsets increase. Keys and values are ranges in data[begin:r.at].
+// `take` decodes up to len(rows) records, and stops after the record that takes the total size past `room` bytes. It returns the
+// number of decoded records whose offsets are in [from, to). The offsets are in increasing order. Keys and values are ranges in
+// data[begin:r.at].
 func (r *records) take(rows []source.Row, room int, from, to int64) (n, begin int, err error) {
 	begin = r.at
 	data, at, left := r.data, r.at, r.left
@@ -50,9 +51,9 @@ func (r *records) take(rows []source.Row, room int, from, to int64) (n, begin in
 	return n, begin, nil
 }
 
-// next decodes the record at the given index, and returns the index of the next record, or 0 if the record is damaged. The ranges
-// of keys and values are relative to the parameter begin. Nearly all varints have one byte. Decoding those inline avoids a call,
-// which makes reading a third faster.
+// `next` decodes the record at the given index, and returns the index of the next record, or 0 if the record is damaged. The ranges
+// of keys and values are relative to the parameter `begin`. Nearly all varints have one byte. Decoding one-byte varints inline
+// avoids a call, which makes reading a third faster.
 func next(data []byte, at, begin int, row *source.Row) int {
 	length, at := varint(data, at)
 	if at == 0 || length < 1 || length > int64(len(data)-at) {
@@ -66,7 +67,7 @@ func next(data []byte, at, begin int, row *source.Row) int {
 	} else if row.TimestampMillis, at = varint(in, at); at == 0 {
 		return 0
 	}
-	if row.Offset, at = varint(in, at); at == 0 { // more than one byte after the 64th record
+	if row.Offset, at = varint(in, at); at == 0 { // the offset delta takes more than one byte after the 64th record
 		return 0
 	}
 	var n int64
@@ -92,7 +93,7 @@ func next(data []byte, at, begin int, row *source.Row) int {
 	return end
 }
 
-// place returns the range of the n bytes at the given index, relative to the parameter begin, and the index after those bytes. A
+// `place` returns the range of the n bytes at index `at`, relative to `begin`. It also returns the index after those bytes. A
 // negative n means null, which takes no bytes.
 func place(n int64, at, begin int) (from, to int32, end int) {
 	if n < 0 {

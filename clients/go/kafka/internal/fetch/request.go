@@ -15,7 +15,7 @@ import (
 // log was truncated (KIP-320, KIP-595).
 const newestFetch, newestByName = 13, 12
 
-// MaxVersions returns the versions of requests that a client for a [Reader] may use.
+// MaxVersions returns the highest request versions that a [Reader]'s client may use.
 func MaxVersions() *kversion.Versions { return versions(newestFetch) }
 
 func versions(fetch int16) *kversion.Versions {

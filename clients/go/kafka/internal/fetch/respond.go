@@ -7,13 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// name identifies a partition.
+// `name` identifies a partition.
 type name struct {
 	topic  string
 	number int32
 }
 
-// answered handles a response. The caller holds mu.
+// `answered` handles a response. The caller holds mu.
 func (r *Reader) answered(q *question) {
 	left, topics := map[name]*partition{}, map[[16]byte]string{}
 	for _, p := range q.parts {
@@ -30,8 +30,8 @@ func (r *Reader) answered(q *question) {
 	case q.leaders != nil:
 		r.lead(q.leaders, left)
 	case len(q.fetched.Topics) == 0 && q.fetched.ThrottleMillis > 0:
-		// This is how a broker enforces a quota. The client waits for the throttle time before it sends this broker another
-		// request.
+		// Brokers enforce quotas by sending an empty response. The client waits for the throttle time before it sends this broker
+		// another request.
 	default:
 		for i := range q.fetched.Topics {
 			t := &q.fetched.Topics[i]
@@ -77,7 +77,7 @@ func (r *Reader) unanswered(q *question) {
 	}
 }
 
-// lead records the partitions' leaders. Metadata that is older than the known leader epoch (KIP-320) is requested again.
+// `lead` records the partitions' leaders. Metadata that is older than the known leader epoch (KIP-320) is requested again.
 func (r *Reader) lead(m *kmsg.MetadataResponse, left map[name]*partition) {
 	for _, t := range m.Topics {
 		if t.Topic == nil {
@@ -122,7 +122,7 @@ func (r *Reader) lead(m *kmsg.MetadataResponse, left map[name]*partition) {
 	}
 }
 
-// fetched handles one partition's part of a Fetch response.
+// `fetched` handles one partition's part of a Fetch response.
 func (r *Reader) fetched(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	if p.askedFrom != p.fetchFrom {
 		return // the partition was reset by putBack meanwhile
@@ -150,11 +150,11 @@ func (r *Reader) fetched(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-// The constant patient is how many consecutive failures are not reported, because a dead leader is usually replaced soon.
+// `patient` is the number of consecutive failures that go unreported, because a dead leader is usually replaced soon.
 const patient = 5
 
-// trouble schedules another request for a partition, to whichever broker leads it then. An error that may be temporary is reported
-// only if it persists.
+// `trouble` schedules a retry for a partition. The retry goes to the broker that is the leader at that point. An error that may be
+// temporary is reported only if it persists.
 func (r *Reader) trouble(p *partition, err error) {
 	p.leader = -1
 	p.pause()
@@ -165,7 +165,7 @@ func (r *Reader) trouble(p *partition, err error) {
 	r.log.Debug("a partition of Kafka is asked for again", "topic", p.topic, "partition", p.number, "because", err)
 }
 
-// passes reports whether an error is temporary: the leader has changed or is about to, or the new leader does not know its role
+// `passes` reports whether an error is temporary: the leader has changed or is about to, or the new leader does not know its role
 // yet.
 func passes(err error) bool {
 	for _, e := range []error{
@@ -180,7 +180,7 @@ func passes(err error) bool {
 	return false
 }
 
-// batches queues record batches for Poll, and sets the next fetch offset to their end.
+// `batches` queues record batches for Poll, and sets the next fetch offset to their end.
 func (r *Reader) batches(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	raw, next, epoch := wholeBatches(f.RecordBatches)
 	if len(raw) == 0 {

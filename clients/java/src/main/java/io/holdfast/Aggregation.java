@@ -6,8 +6,8 @@ import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 
 /**
- * An aggregate that the nodes compute as values arrive, so that a window takes only a few bytes of state however many values
- * it has. As in SQL, a number that is null is skipped, and the result of a window with only nulls is null.
+ * An aggregate that the nodes compute as values arrive, so that a window takes only a few bytes of state however many values it
+ * contains. As in SQL, a number that is null is skipped, and the result of a window with only nulls is null.
  */
 public final class Aggregation<T, V> {
     final Aggregate kind;
@@ -25,7 +25,7 @@ public final class Aggregation<T, V> {
         return new Aggregation<>(Aggregate.AGGREGATE_COUNT, Types.LONG, any -> 1L);
     }
 
-    /** Sums a number that is taken from each value, and has the given type. */
+    /** Sums a number that is extracted from each value. The number is of the given type. */
     public static <T, V extends Number> Aggregation<T, V> sum(MapFunction<T, V> number, TypeInformation<V> type) {
         return new Aggregation<>(Aggregate.AGGREGATE_SUM, type, number);
     }

@@ -17,17 +17,17 @@ public final class AttachedJob {
         this.name = name;
     }
 
-    /** Gives the operator a function that turns each value into one result. */
+    /** Sets the operator's function to one that turns each value into one result. */
     public <I, O> AttachedJob map(String uid, TypeInformation<I> in, TypeInformation<O> out, MapFunction<I, O> function) {
         return add(uid, null, in, out, function, (f, value, stage) -> stage.collect(f.map(value)));
     }
 
-    /** Gives the operator a function that turns each value into any number of results. */
+    /** Sets the operator's function to one that turns each value into any number of results. */
     public <I, O> AttachedJob flatMap(String uid, TypeInformation<I> in, TypeInformation<O> out, FlatMapFunction<I, O> function) {
         return add(uid, null, in, out, function, FlatMapFunction::flatMap);
     }
 
-    /** Gives the operator a function that gets the key, and may have timers. */
+    /** Sets the operator's function to one that receives the key and may use timers. */
     public <K, I, O> AttachedJob process(String uid, TypeInformation<K> keys, TypeInformation<I> in, TypeInformation<O> out,
             KeyedProcessFunction<K, I, O> function) {
         return add(uid, KeyedStream.asKey(keys, env), in, out, function,

@@ -10,9 +10,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/** Calls an operator that the nodes know by its name (rule S32). Each of its records is a list of a value and its fields. */
+/**
+ * Calls an operator that the nodes know by its name (rule S32). Each of its records is a list that holds a value and its fields.
+ */
 final class BuiltInCall {
-    /** Makes a result of a value and the fields that the operator has emitted with it. */
+    /** Builds a result from a value and the fields that the operator emitted with that value. */
     interface Result<T, R> extends Function {
         R of(T value, List<byte[]> fields);
     }

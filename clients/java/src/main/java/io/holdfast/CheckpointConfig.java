@@ -2,7 +2,7 @@ package io.holdfast;
 
 import io.holdfast.simple.v1.Plan;
 
-/** The keys {@code execution.checkpointing.*} of docs/configuration.md. Times are in ms. */
+/** Sets the {@code execution.checkpointing.*} keys, which docs/configuration.md describes. Times are in ms. */
 public final class CheckpointConfig {
     private final Plan.Builder plan;
 

@@ -1,4 +1,4 @@
 package io.holdfast;
 
-/** Whether state has each record exactly once after a failure, or at least once. */
+/** Whether, after a failure, the state reflects each record exactly once or at least once. */
 public enum CheckpointingMode { EXACTLY_ONCE, AT_LEAST_ONCE }

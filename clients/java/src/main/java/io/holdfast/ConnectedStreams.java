@@ -16,7 +16,7 @@ public final class ConnectedStreams<A, B> {
         this.second = second;
     }
 
-    /** Gives both streams keys. */
+    /** Keys both streams with the given selectors. */
     public <K> ConnectedStreams<A, B> keyBy(KeySelector<A, K> ofFirst, KeySelector<B, K> ofSecond) {
         return new ConnectedStreams<>(first.keyBy(ofFirst), second.keyBy(ofSecond));
     }

@@ -68,25 +68,25 @@ public class DataStream<T> {
         return transform(function, (f, value, out) -> f.processElement(value, out.context(), out));
     }
 
-    /** Sends each value to the subtask that has its key. The type of the keys is the selector's declared result. */
+    /** Sends each value to the subtask that owns its key. The type of the keys is the selector's declared result. */
     public <K> KeyedStream<T, K> keyBy(KeySelector<T, K> selector) {
         return keyBy(selector, KeyedStream.keyTypeOf(selector));
     }
 
-    /** Sends each value to the subtask that has its key, which is of the given type. */
+    /** Sends each value to the subtask that owns its key. The key is of the given type. */
     public <K> KeyedStream<T, K> keyBy(KeySelector<T, K> selector, TypeInformation<K> keyType) {
         return new KeyedStream<>(this, Partitioning.PARTITIONING_BY_KEY, selector, keyType);
     }
 
     /**
-     * Keys a stream of tuples by the field at a position, from 0. Unlike in Flink 1, the key is the field itself and not a
-     * tuple.
+     * Keys a stream of tuples by the field at the given zero-based position. Unlike in Flink 1, the key is the field itself and
+     * not a tuple.
      */
     public KeyedStream<T, Object> keyBy(int position) {
         return keyBy(value -> Fields.get(value, Fields.at(position)), Types.ANY);
     }
 
-    /** Keys a stream whose topic is partitioned by this key already. No value moves. */
+    /** Keys a stream whose topic is already partitioned by this key. No value moves between subtasks. */
     public <K> KeyedStream<T, K> keyByCoPartitioned(KeySelector<T, K> selector) {
         return new KeyedStream<>(this, Partitioning.PARTITIONING_CO_PARTITIONED, selector, KeyedStream.keyTypeOf(selector));
     }
@@ -109,7 +109,7 @@ public class DataStream<T> {
         return new DataStream<>(env, routed(new Node.Routing(Partitioning.PARTITIONING_CUSTOM, selector, null, partitioner)), type);
     }
 
-    /** Merges these streams into one without keys. */
+    /** Merges this stream and the given streams into one unkeyed stream. */
     @SafeVarargs
     public final DataStream<T> union(DataStream<T>... others) {
         DataStream<T> all = new DataStream<>(env, new ArrayList<>(unkeyed()), type);
@@ -155,7 +155,7 @@ public class DataStream<T> {
         return same.timed(strategy, same.node);
     }
 
-    /** Sets the event time and watermarks of the source, in the form of Flink 1. */
+    /** Sets the event time and watermarks of the source, using the Flink 1 API. */
     public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(BoundedOutOfOrdernessTimestampExtractor<T> extractor) {
         // Unlike a strategy, an extractor does not keep the watermark one more millisecond behind.
         Duration bound = Duration.ofMillis(Math.max(extractor.getMaxOutOfOrdernessInMillis() - 1, 0));
@@ -190,7 +190,7 @@ public class DataStream<T> {
         return env.behind(step, type);
     }
 
-    /** Leaves an operator to another program. On a keyed stream it may have these states. */
+    /** Declares an operator whose function another program supplies. On a keyed stream, the operator may use the given states. */
     public <R> SingleOutputStreamOperator<R> elsewhere(String uid, TypeInformation<T> in, TypeInformation<R> out,
             StateDescriptor<?>... states) {
         Node step = env.graph.add(new Node(List.of(new Node.Argument(edges, in.asPlain(), null))));
@@ -276,7 +276,7 @@ public class DataStream<T> {
         return new DataStreamSink<>(step, step);
     }
 
-    /** Adds a sink of the nodes after the function that turns this stream into its records. */
+    /** Adds a node-side sink after {@code encoder}, the function that turns this stream into the sink's records. */
     private DataStreamSink<T> sinkAfter(Node encoder, Step.Builder sink) {
         encoder.follows = edges.get(0).from();
         Node step = env.graph.add(new Node(List.of(

@@ -3,8 +3,8 @@ package io.holdfast;
 import io.holdfast.simple.v1.End;
 
 /**
- * Thrown when the program ends before its job has finished. If it escapes {@code main}, the process ends with its exit
- * status.
+ * Thrown when the program ends before its job has finished. If the exception escapes {@code main}, the process exits with {@link
+ * #getExitStatus}.
  */
 public final class JobExecutionException extends Exception {
     private final int exitStatus;

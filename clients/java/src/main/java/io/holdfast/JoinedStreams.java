@@ -80,7 +80,7 @@ public final class JoinedStreams<A, B> {
         return this;
     }
 
-    /** Makes a row of the table delete its key if the function returns true for it. */
+    /** Sets a filter that marks deletes: a table row for which the filter returns true deletes its key. */
     public JoinedStreams<A, B> deleteWhere(FilterFunction<B> deletes) {
         this.deletes = deletes;
         return this;

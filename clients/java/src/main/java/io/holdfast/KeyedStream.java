@@ -47,9 +47,9 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     }
 
     /**
-     * Drops each value whose key has an earlier value, less than the time to live before it in event time. A dropped value also starts
-     * that time again. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the order
-     * of arrival.
+     * Drops a value if its key had an earlier value less than {@code ttl} before, in event time. A dropped value also restarts
+     * that period. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the
+     * order of arrival.
      */
     public SingleOutputStreamOperator<T> distinct(Duration ttl) {
         BuiltIn.Builder operator = BuiltIn.newBuilder().setName("distinct")
@@ -63,15 +63,14 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     }
 
     /**
-     * Makes tumbling windows in the form of Flink 1: by event time, unless {@code setStreamTimeCharacteristic} says otherwise.
+     * Makes tumbling windows as in Flink 1. They use event time, unless {@code setStreamTimeCharacteristic} says otherwise.
      */
     public WindowedStream<T, K, TimeWindow> timeWindow(Duration size) {
         return timeWindow(size, size);
     }
 
     /**
-     * Makes sliding windows in the form of Flink 1: by event time, unless {@code setStreamTimeCharacteristic} says
-     * otherwise.
+     * Makes sliding windows as in Flink 1. They use event time, unless {@code setStreamTimeCharacteristic} says otherwise.
      */
     public WindowedStream<T, K, TimeWindow> timeWindow(Duration size, Duration slide) {
         return window(env.processingTime ? SlidingProcessingTimeWindows.of(size, slide) : SlidingEventTimeWindows.of(size, slide));
@@ -142,7 +141,7 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         }
     }
 
-    /** Throws unless equal keys of both streams have equal bytes. */
+    /** Throws unless both streams encode equal keys as the same bytes. */
     void checkKeysOf(DataStream<?> other) {
         if (!(other instanceof KeyedStream<?, ?> keyed) || !keyType.name().equals(keyed.keyType.name())) {
             throw new IllegalArgumentException("both streams need keys, of one type: name it in keyBy(selector, type)");

@@ -15,7 +15,7 @@ public final class QueryClient implements AutoCloseable {
     /** Flink's semantics change how some keys are encoded. */
     private final boolean flink;
 
-    /** Uses the variables of the process, and retries a query for 30 seconds while nodes fail. */
+    /** Uses the process's environment variables, and retries a query for 30 seconds while nodes fail. */
     public QueryClient() {
         this(System.getenv(), Duration.ofSeconds(30));
     }

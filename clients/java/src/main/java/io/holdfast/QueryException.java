@@ -2,7 +2,7 @@ package io.holdfast;
 
 import java.io.IOException;
 
-/** A node has refused a query, or none has answered in time. */
+/** Thrown when a node refuses a query, or when no node answers in time. */
 public final class QueryException extends IOException {
     private final String reason;
 

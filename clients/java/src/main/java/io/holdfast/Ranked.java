@@ -11,7 +11,7 @@ import java.util.List;
  * @param revision whether the ranking replaces an earlier one of its window
  */
 public record Ranked<T>(int rank, TimeWindow window, T value, boolean revision) {
-    /** Makes a result of the fields that the nodes emit with a value. */
+    /** Builds a result from a value and the fields that the nodes emit with that value. */
     static <T> Ranked<T> of(T value, List<byte[]> fields) {
         long[] numbers = fields.stream().limit(4).mapToLong(field -> Long.parseLong(new String(field, StandardCharsets.UTF_8))).toArray();
         return new Ranked<>((int) numbers[0], new TimeWindow(numbers[1], numbers[2]), value, numbers[3] == 1);

@@ -26,12 +26,12 @@ public interface Reducible<T> {
         return reduce(new FieldReducer<>("max", (a, b) -> beats(b, a, field, 1) ? with(a, field, Fields.get(b, field)) : a));
     }
 
-    /** Emits the first value with the smallest value of this field. */
+    /** Emits the first value in which the given field is smallest. */
     default SingleOutputStreamOperator<T> minBy(String field) {
         return reduce(new FieldReducer<>("min", (a, b) -> beats(b, a, field, -1) ? b : a));
     }
 
-    /** Emits the first value with the greatest value of this field. */
+    /** Emits the first value in which the given field is greatest. */
     default SingleOutputStreamOperator<T> maxBy(String field) {
         return reduce(new FieldReducer<>("max", (a, b) -> beats(b, a, field, 1) ? b : a));
     }

@@ -14,7 +14,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
     final Node node;
     /** The node that has the uid: the function, or the node-side step whose output the function takes. */
     private final Node named;
-    /** For a window, the stream of late records by the id of their tag. */
+    /** For a window, maps the id of a tag to the stream of late records. */
     Map<String, Supplier<DataStream<?>>> late = Map.of();
 
     SingleOutputStreamOperator(StreamExecutionEnvironment env, Node node, Node named) {
@@ -25,8 +25,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
     }
 
     /**
-     * Sets the uid under which state and positions are stored. Without a uid, a version of the job with other steps loses
-     * them.
+     * Sets the uid under which state and positions are stored. Without a uid, they are lost when the job's steps change.
      */
     public SingleOutputStreamOperator<T> uid(String uid) {
         named.step.setUid(uid);
@@ -65,7 +64,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
         return this;
     }
 
-    /** Names the type of the values. Generic classes of your own and Avro's generic records need that. */
+    /** Declares the type of the values. This is required for your own generic classes and for Avro's generic records. */
     public SingleOutputStreamOperator<T> returns(TypeInformation<T> valueType) {
         type = Objects.requireNonNull(valueType, "the type is null");
         return this;
@@ -97,7 +96,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
                 : new DataStream<>(env, List.of(new Node.Edge(node, tag.getId(), Node.Routing.FORWARD)), tag.getTypeInfo());
     }
 
-    /** Gives the strategy to the source of this stream, and returns the stream with its times. */
+    /** Sets the watermark strategy on this stream's source, and returns the timestamped stream. */
     SingleOutputStreamOperator<T> timed(WatermarkStrategy<T> strategy, Node owner) {
         Node last = env.graph.timing.tell(node, strategy.watermarks(), strategy.assigner() != null, env.modes());
         SingleOutputStreamOperator<T> told = last == node ? this : new SingleOutputStreamOperator<T>(env, last, last).returns(type);

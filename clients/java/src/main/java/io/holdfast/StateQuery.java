@@ -26,7 +26,7 @@ public class StateQuery<K, V> {
         }
     }
 
-    /** Some entries, and the token of the next page. The token is empty after the last page. */
+    /** A page of entries, and the token of the next page. The token is empty after the last page. */
     public record Page<K, V>(List<Entry<K, V>> entries, String next) {}
 
     final QueryNodes nodes;
@@ -60,7 +60,10 @@ public class StateQuery<K, V> {
         return keys.isEmpty() ? List.of() : send(asked).entries();
     }
 
-    /** Returns up to {@code size} entries. The first page has the empty token. A large list or map may continue on the next page. */
+    /**
+     * Returns up to {@code size} entries. Pass an empty token for the first page. A large list or map may continue on the next
+     * page.
+     */
     public Page<K, V> page(String token, int size) throws IOException {
         return send(request.toBuilder().setPageToken(token).setPageSize(size));
     }

@@ -24,7 +24,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.*;
 
-/** Collects the streams and settings of a job, and runs it. One thread builds a job; any may call {@link #stop}. */
+/** Collects the streams and settings of a job, and runs it. One thread builds a job; any thread may call {@link #stop}. */
 public final class StreamExecutionEnvironment {
     final Plan.Builder plan = Plan.newBuilder().setWithdrawals(true);
     private final ExecutionConfig config =
@@ -175,7 +175,7 @@ public final class StreamExecutionEnvironment {
         return fromSource(source, WatermarkStrategy.noWatermarks(), "");
     }
 
-    /** Returns the values of a source in the form of Flink 1. */
+    /** Returns the values of a Flink 1 style source. */
     public <T> SingleOutputStreamOperator<T> addSource(SourceFunction<T> function) {
         return addSource(function, "");
     }
@@ -280,14 +280,14 @@ public final class StreamExecutionEnvironment {
         return behind(step, TypeInformation.ofType(Object.class));
     }
 
-    /** The name of {@code fromData} in Flink 1. */
+    /** The Flink 1 name for {@code fromData}. */
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final <T> SingleOutputStreamOperator<T> fromElements(T... values) {
         return fromData(Arrays.asList(values));
     }
 
-    /** The name of {@code fromData} in Flink 1. */
+    /** The Flink 1 name for {@code fromData}. */
     public <T> SingleOutputStreamOperator<T> fromCollection(Collection<T> values) {
         return fromData(values);
     }
@@ -303,7 +303,8 @@ public final class StreamExecutionEnvironment {
     }
 
     /**
-     * Submits the job, or joins it, and does its work until it has finished. In the main thread SIGTERM and SIGINT stop it.
+     * Submits or joins the job, and runs its functions until the job finishes. When this method runs on the main thread, SIGTERM
+     * and SIGINT stop it.
      *
      * @throws JobExecutionException if the job is refused, fails or is cancelled, or the program is stopped
      */

@@ -31,7 +31,7 @@ public final class StreamTest implements AutoCloseable {
             runner().send(stream.node.input().from(), Types.ANY.encode(value), timestamp);
         }
 
-        /** Sends a value with the time of the clock. */
+        /** Sends a value whose timestamp is the test clock's current time. */
         public void send(T value) throws Exception {
             send(value, runner().clock());
         }
@@ -69,8 +69,8 @@ public final class StreamTest implements AutoCloseable {
     private LocalRunner runner;
 
     /**
-     * Returns the environment of the job. The values of its {@code fromData} come first. Kafka sources and node-side sinks do
-     * nothing.
+     * Returns the environment of the job. Values given to {@code fromData} are processed first. Kafka sources and node-side sinks
+     * do nothing.
      */
     public StreamExecutionEnvironment env() {
         return env;
@@ -127,14 +127,14 @@ public final class StreamTest implements AutoCloseable {
     }
 
     /**
-     * Returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram appears as
-     * NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
+     * Returns the metrics of all functions since the last restart, keyed by their dot-separated groups and names. A histogram
+     * appears as NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
      */
     public Map<String, Double> metrics() throws Exception {
         return runner().metrics();
     }
 
-    /** Moves the clock, which begins at 0, for timers, windows and times to live. */
+    /** Advances the clock that timers, windows and times to live use. The clock starts at 0. */
     public void advance(Duration time) throws Exception {
         runner().advance(Long.MIN_VALUE, Long.MIN_VALUE, runner().clock() + time.toMillis());
     }

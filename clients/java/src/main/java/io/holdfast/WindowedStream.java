@@ -20,7 +20,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         List<V> finish(S kept, Batch batch) throws Exception;
     }
 
-    /** The maximum number of windows that a value may belong to if each has its own accumulator (rule S21). */
+    /** The maximum number of windows that a value may belong to if each window keeps its own accumulator (rule S21). */
     private static final int MOST_ACCUMULATORS = 100;
 
     private final KeyedStream<T, K> stream;
@@ -59,7 +59,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return listed((values, batch) -> values, function);
     }
 
-    /** Calls a function without a context with all values of each window. */
+    /** Calls the function with all values of each window. The function receives no context. */
     public <R> SingleOutputStreamOperator<R> apply(WindowFunction<T, R, K, W> function) {
         return process(new Applied<>(function));
     }
@@ -135,7 +135,9 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), null, stream.type.asExact().asList(), finish, function);
     }
 
-    /** Adds windows that store accumulators of a type. Without a type, they store their values. */
+    /**
+     * Adds windows that store accumulators of the given type. If {@code type} is null, the windows store their values instead.
+     */
     private <A, V, R> SingleOutputStreamOperator<R> folded(String kind, Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
             ProcessWindowFunction<V, R, K, W> function) {
         io.holdfast.simple.v1.WindowAssigner assigner = window.getAssigner();

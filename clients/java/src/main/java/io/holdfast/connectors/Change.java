@@ -43,7 +43,10 @@ public record Change<T>(Op op, Map<String, Object> key, T before, T after, Insta
         return after != null ? after : before;
     }
 
-    /** Converts both rows. The key and the absent columns stay, so the new rows must use the same names for those columns. */
+    /**
+     * Converts both rows. The key and the absent columns are unchanged, so the new rows must use the same names for those
+     * columns.
+     */
     public <R> Change<R> map(Function<? super T, ? extends R> convert) {
         return new Change<>(op, key, before == null ? null : convert.apply(before), after == null ? null : convert.apply(after), time,
                 absent);

@@ -9,7 +9,8 @@ import java.util.Objects;
  *
  * @param id identifies the batch uniquely, so it can be an idempotency key
  * @param sink names a sequence of batches. A restore, a new version and a rescale each start a new sequence
- * @param position rises within a sequence. To recognize repeated batches, store it with {@code sink} in the transaction of the values
+ * @param position increases within a sequence. To recognize repeated batches, store it with {@code sink} in the transaction
+ *     of the values
  * @param timestamps the event time of each value, in ms since 1970
  * @param valueIds for each value, an id that no other value has
  * @param rejections the reasons given to {@link #reject}, by the index of the value

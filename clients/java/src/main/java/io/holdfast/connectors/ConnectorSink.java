@@ -3,9 +3,9 @@ package io.holdfast.connectors;
 import java.util.Map;
 
 /**
- * Writes rows exactly once with any connector of the nodes, which validate its name and its properties when the job starts. The connector
- * defines what a target is, such as a URL or a table. A sink with the property {@code key} upserts and applies each {@link Change}, and
- * any other sink appends.
+ * Writes rows exactly once with any connector that the nodes provide. The nodes validate the connector's name and properties when
+ * the job starts. The connector defines what a target is, such as a URL or a table. A sink with the property {@code key} upserts
+ * and applies each {@link Change}, and any other sink appends.
  */
 public final class ConnectorSink<T> implements RowSink<T> {
     private final io.holdfast.simple.v1.ConnectorSink.Builder proto = io.holdfast.simple.v1.ConnectorSink.newBuilder();

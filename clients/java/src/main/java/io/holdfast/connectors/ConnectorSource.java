@@ -7,8 +7,8 @@ import io.holdfast.types.TypeHint;
 import java.util.Map;
 
 /**
- * Reads rows with any connector of the nodes, which validate its name and its properties when the job starts. The connector defines what
- * a path is, such as a URL or a table. Methods change the source and return it.
+ * Reads rows with any connector that the nodes provide. The nodes validate the connector's name and properties when the job
+ * starts. The connector defines what a path is, such as a URL or a table. Methods change the source and return it.
  */
 public final class ConnectorSource<T> implements Source<T, Object, Object> {
     private final io.holdfast.simple.v1.ConnectorSource.Builder proto = io.holdfast.simple.v1.ConnectorSource.newBuilder();

@@ -13,12 +13,15 @@ import java.util.List;
 @FunctionalInterface
 public interface CursorSource<T> extends Source<T, Object, Object>, Function {
     /**
-     * Returns the values after a cursor, which is empty at first. The page should have about {@code limit} values at most. An exception
-     * restarts the job from its last checkpoint.
+     * Returns the values after {@code cursor}, which is empty at first. The page should hold at most about {@code limit} values.
+     * An exception restarts the job from its last checkpoint.
      */
     Page<T> read(String split, String cursor, int limit) throws Exception;
 
-    /** Names 1 to 1,000 parts, such as shards, each of which has its own cursor. It is called on a separate copy of the source. */
+    /**
+     * Returns the names of 1 to 1,000 splits, such as shards. Each split has its own cursor. This method is called on a separate
+     * copy of the source.
+     */
     default List<String> splits() throws Exception {
         return List.of("all");
     }

@@ -34,7 +34,7 @@ public final class FileSink<T> implements RowSink<T> {
         return setProperty("sink.rolling-policy.file-size", String.valueOf(bytes));
     }
 
-    /** Sets any property of docs/connector-properties.md. */
+    /** Sets any property listed in docs/connector-properties.md. */
     public FileSink<T> setProperty(String name, String value) {
         sink.setProperty(name, value);
         return this;

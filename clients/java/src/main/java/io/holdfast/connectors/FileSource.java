@@ -46,7 +46,7 @@ public final class FileSource<T> implements Source<T, Object, Object> {
         return setProperty("event-time", column);
     }
 
-    /** Sets any property of docs/connector-properties.md. */
+    /** Sets any property listed in docs/connector-properties.md. */
     public FileSource<T> setProperty(String name, String value) {
         source.setProperty(name, value);
         return this;

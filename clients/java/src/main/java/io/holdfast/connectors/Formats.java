@@ -6,22 +6,28 @@ import java.util.Map;
 public final class Formats {
     private Formats() {}
 
-    /** Returns CSV with a header. Unless columns are declared, a source converts the text by the fields of its class. */
+    /**
+     * Returns the format for CSV with a header. Unless columns are declared, a source converts the text by the fields of its
+     * class.
+     */
     public static Format csv() {
         return named("csv");
     }
 
-    /** Returns JSON: an object on each line of a file, or in each message of a topic. */
+    /** Returns the JSON format: an object on each line of a file, or in each message of a topic. */
     public static Format json() {
         return named("json");
     }
 
-    /** Returns Parquet. A sink needs {@link Format#withColumns(String)}. */
+    /** Returns the Parquet format. A sink needs {@link Format#withColumns(String)}. */
     public static Format parquet() {
         return named("parquet");
     }
 
-    /** Returns lines of text. A source reads them as {@code String}, and a sink writes the {@code toString} of each value. */
+    /**
+     * Returns the format for lines of text. A source reads them as {@code String}, and a sink writes the {@code toString} of each
+     * value.
+     */
     public static Format text() {
         return named("text");
     }
@@ -31,7 +37,10 @@ public final class Formats {
         return named("registry").with("registry.url", url);
     }
 
-    /** Returns Debezium's events in the encoding {@link #json} or {@link #registry}. A source reads them as {@link Change}. */
+    /**
+     * Returns the format for Debezium events. The encoding is {@link #json} or {@link #registry}. A source reads each event as a
+     * {@link Change}.
+     */
     public static Format debezium(Format encoding) {
         return encoding.with("format", "debezium-" + encoding.name());
     }

@@ -27,7 +27,7 @@ public record Page<T>(List<T> values, String cursor, boolean end, Duration pause
         return new Page<>(values, "", true, Duration.ZERO);
     }
 
-    /** Returns this page with a pause after it. */
+    /** Returns a copy of this page that delays the next read by the given time. */
     public Page<T> withWait(Duration wait) {
         return new Page<>(values, cursor, end, wait);
     }

@@ -28,12 +28,12 @@ public final class PostgresSink<T> implements RowSink<T> {
             return setProperty("key", String.join(",", columns));
         }
 
-        /** Names the secret of the nodes that has the password: {@code ${env:HOLDFAST_SECRET_NAME}} or {@code ${file:NAME}}. */
+        /** Names the node-side secret that holds the password: {@code ${env:HOLDFAST_SECRET_NAME}} or {@code ${file:NAME}}. */
         public Builder<T> setPassword(String reference) {
             return setProperty("password", reference);
         }
 
-        /** Sets any property of docs/connector-properties.md. */
+        /** Sets any property listed in docs/connector-properties.md. */
         public Builder<T> setProperty(String name, String value) {
             properties.put(name, value);
             return this;
@@ -54,7 +54,7 @@ public final class PostgresSink<T> implements RowSink<T> {
         this.sink = sink;
     }
 
-    /** Begins a sink that inserts. */
+    /** Returns a builder for a sink, which inserts rows by default. */
     public static <T> Builder<T> builder() {
         return new Builder<>();
     }

@@ -24,7 +24,7 @@ public abstract class AbstractRichFunction implements Function {
         open(new Configuration());
     }
 
-    /** Like {@code open(OpenContext)}, in the form of Flink 1. The parameters are empty. */
+    /** The Flink 1 form of {@code open(OpenContext)}. {@code parameters} is empty. */
     public void open(Configuration parameters) throws Exception {}
 
     /** Called when the attempt ends, also after a failure. */

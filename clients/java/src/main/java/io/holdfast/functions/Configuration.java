@@ -3,7 +3,7 @@ package io.holdfast.functions;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Settings of a job, by the keys of docs/configuration.md. */
+/** A job's settings, stored under the keys that docs/configuration.md lists. */
 public class Configuration {
     private final Map<String, String> settings = new HashMap<>();
 

@@ -1,4 +1,4 @@
 package io.holdfast.functions;
 
-/** The argument of {@code open}, which has no members. */
+/** The argument of {@code open}. This interface has no members. */
 public interface OpenContext {}

@@ -1,6 +1,6 @@
 package io.holdfast.functions;
 
-/** Writes each value as a line, as {@code print} does. The name comes before each line. */
+/** Writes each value as a line, as {@code print} does. Each line starts with {@code name}. */
 public record PrintSink<T>(String name, boolean stdErr) implements Sink<T> {
     public PrintSink() {
         this("", false);

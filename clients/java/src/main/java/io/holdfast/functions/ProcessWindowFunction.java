@@ -4,7 +4,10 @@ import io.holdfast.time.TimeWindow;
 import io.holdfast.time.Window;
 import java.util.List;
 
-/** Gets the values of one key and window, ordered by time, or in strict time in order of arrival. It has no keyed state. */
+/**
+ * Gets the values of one key and window, ordered by time. In strict time, they come in order of arrival instead. The function has
+ * no keyed state.
+ */
 public abstract class ProcessWindowFunction<I, O, K, W extends Window> extends AbstractRichFunction {
     /** Describes the current window. */
     public abstract class Context {

@@ -1,9 +1,9 @@
 package io.holdfast.functions;
 
 /**
- * A source in the form of Flink 1, which runs in a thread of its own. After a restart it starts from scratch, unless it is a
- * {@link CheckpointedFunction}. Its operator state is then the cursor of a {@link io.holdfast.connectors.CursorSource}: a snapshot is
- * taken with each batch of values, and may have up to 2 KiB.
+ * A Flink 1 style source, which runs in a thread of its own. After a restart it starts from scratch, unless it is a {@link
+ * CheckpointedFunction}. Its operator state is then the cursor of a {@link io.holdfast.connectors.CursorSource}: a snapshot is
+ * taken with each batch of values, and may be up to 2 KiB in size.
  */
 public interface SourceFunction<T> extends Function {
     /** Takes the values of a source. Its methods block while the job is busy. */

@@ -1,4 +1,4 @@
 package io.holdfast.kafka;
 
-/** What the readers of a sink's topic get after a failure. All but NONE need checkpoints. */
+/** The guarantee that readers of a sink's topic get after a failure. Every level except NONE needs checkpoints. */
 public enum DeliveryGuarantee { NONE, AT_LEAST_ONCE, EXACTLY_ONCE }

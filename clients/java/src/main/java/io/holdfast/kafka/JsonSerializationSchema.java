@@ -6,7 +6,10 @@ import io.holdfast.runtime.BeanJson;
 import io.holdfast.types.Types;
 import java.io.IOException;
 
-/** Writes JSON of the fields, as {@link Types#POJO} does. In a job with Flink's semantics it uses the getters, as Flink's does. */
+/**
+ * Writes an object's fields as JSON, as {@link Types#POJO} does. In a job with Flink's semantics, it uses the getters, as Flink's
+ * schema does.
+ */
 public class JsonSerializationSchema<T> implements SerializationSchema<T> {
     private final BeanJson mapping;
 

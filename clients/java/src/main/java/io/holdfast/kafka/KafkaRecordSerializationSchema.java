@@ -64,7 +64,7 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
         }
     }
 
-    /** Begins a schema for one topic. */
+    /** Returns a builder for a schema that writes to one topic. */
     static <T> Builder<T> builder() {
         return new Builder<>(null, null, null);
     }

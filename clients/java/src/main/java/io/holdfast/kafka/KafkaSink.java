@@ -5,7 +5,7 @@ import io.holdfast.functions.Sink;
 import io.holdfast.runtime.Modes;
 import java.util.*;
 
-/** Writes topics. It is its own builder; docs/kafka.md has the properties. */
+/** Writes to Kafka topics. This class is its own builder. docs/kafka.md lists the properties. */
 public final class KafkaSink<T> implements Sink<T> {
     private final Settings<io.holdfast.simple.v1.KafkaSink.Builder> settings;
 
@@ -13,12 +13,12 @@ public final class KafkaSink<T> implements Sink<T> {
         this.settings = settings;
     }
 
-    /** Begins a sink without a guarantee. */
+    /** Returns a builder for a sink, which has no delivery guarantee by default. */
     public static <T> KafkaSink<T> builder() {
         return new KafkaSink<>(new Settings<>(io.holdfast.simple.v1.KafkaSink.newBuilder()));
     }
 
-    /** Sets the brokers, by addresses that the nodes can reach. */
+    /** Sets the broker addresses, which the nodes must be able to reach. */
     public KafkaSink<T> setBootstrapServers(String servers) {
         return setProperty("bootstrap.servers", servers);
     }
@@ -65,13 +65,13 @@ public final class KafkaSink<T> implements Sink<T> {
         return this;
     }
 
-    /** Returns the sink, once it is complete. */
+    /** Checks that the settings are complete, and returns the sink. */
     public KafkaSink<T> build() {
         toProto();
         return new KafkaSink<>(settings.build());
     }
 
-    /** Returns a sink with the settings that apply in a job. The stream calls it. */
+    /** Returns a sink with the settings that apply under the given modes. The stream calls this method. */
     @SuppressWarnings("unchecked")
     public KafkaSink<T> in(Modes modes) {
         Settings.Snapshot chosen = settings.in(modes, "KafkaSink");

@@ -12,7 +12,7 @@ import java.util.*;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Reads topics. It is its own builder; docs/kafka.md has the properties. */
+/** Reads Kafka topics. This class is its own builder. docs/kafka.md lists the properties. */
 public final class KafkaSource<T> implements Source<T, Object, Object> {
     private final Settings<io.holdfast.simple.v1.KafkaSource.Builder> settings;
 
@@ -30,12 +30,12 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         setTopics(topic).setValueOnlyDeserializer(schema).setProperties(properties);
     }
 
-    /** Begins a source that reads from the earliest offsets. */
+    /** Returns a builder for a source, which reads from the earliest offsets by default. */
     public static <T> KafkaSource<T> builder() {
         return new KafkaSource<T>().setStartingOffsets(OffsetsInitializer.earliest());
     }
 
-    /** Sets the brokers, by addresses that the nodes can reach. */
+    /** Sets the broker addresses, which the nodes must be able to reach. */
     public KafkaSource<T> setBootstrapServers(String servers) {
         return setProperty("bootstrap.servers", servers);
     }
@@ -92,7 +92,10 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return this;
     }
 
-    /** Makes the nodes decode each message into a row, and reads the rows as a record or a POJO. It replaces the deserializer. */
+    /**
+     * Makes the nodes decode each message into a row, and reads the rows as a record or a POJO. The format replaces the
+     * deserializer.
+     */
     public KafkaSource<T> setFormat(Format format, Class<T> type) {
         return setFormat(format, new RowDeserializationSchema<>(type));
     }
@@ -112,18 +115,18 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return setValueOnlyDeserializer(rows);
     }
 
-    /** Names the column with the timestamp of each record, for a source with a format: an instant, or ms since 1970. */
+    /** For a source with a format, names the column that holds each record's timestamp, as an instant or in ms since 1970. */
     public KafkaSource<T> setEventTime(String column) {
         return setProperty("event-time", column);
     }
 
-    /** Returns the source, once it is complete. */
+    /** Checks that a deserializer is set, and returns the source. */
     public KafkaSource<T> build() {
         getDeserializer();
         return new KafkaSource<>(settings.build());
     }
 
-    /** Returns a source with the settings that apply in a job. The environment calls it. */
+    /** Returns a source with the settings that apply under the given modes. The environment calls this method. */
     public KafkaSource<T> in(Modes modes) {
         Settings.Snapshot chosen = settings.in(modes, "KafkaSource");
         KafkaSource<T> source = new KafkaSource<>(new Settings<>(((io.holdfast.simple.v1.KafkaSource) chosen.proto()).toBuilder()));
@@ -143,7 +146,10 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
                 .setWithKeys(whole).setWithHeaders(whole).setWithPositions(whole).setWithTimestamps(whole).build();
     }
 
-    /** Converts properties to strings. It includes their defaults, and values that are not strings, such as numbers. */
+    /**
+     * Converts properties to strings. The result includes the default properties, and values that are not strings, such as
+     * numbers.
+     */
     static Map<String, String> texts(Properties properties) {
         Map<String, String> texts = new HashMap<>();
         properties.stringPropertyNames().forEach(name -> texts.put(name, properties.getProperty(name)));

@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 
-/** Reads the rows of a source that has a format as records, POJOs, maps or {@link Change changes}. It leaves tombstones out. */
+/** For a source that has a format, reads the rows as records, POJOs, maps or {@link Change changes}. It skips tombstones. */
 public final class RowDeserializationSchema<T> implements DeserializationSchema<T> {
     private final Type type;
     private final TypeInformation<T> rows;

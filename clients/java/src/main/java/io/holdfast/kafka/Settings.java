@@ -49,7 +49,7 @@ final class Settings<B extends MessageLite.Builder> {
         return new Snapshot(shared.proto.build(), shared.schema);
     }
 
-    /** Returns the settings that apply in a job. */
+    /** Returns the settings that apply under the given modes. */
     Snapshot in(Modes modes, String kind) {
         return modes.choose(now(), built != null ? built : now(), "the builder of a " + kind + " was changed after build(), which changes "
                 + "the " + kind + " that it has returned too. Use a new builder for each");

@@ -18,7 +18,7 @@ public interface MetricGroup {
     /** Returns a counter. */
     Counter counter(String name);
 
-    /** Reports the values of a gauge, and returns it. */
+    /** Registers a gauge so that its values are reported, and returns the gauge. */
     <T, G extends Gauge<T>> G gauge(String name, G gauge);
 
     /** Returns a histogram whose buckets have these upper bounds: by default 0.001, 0.002, 0.005, 0.01 and so on up to a million. */

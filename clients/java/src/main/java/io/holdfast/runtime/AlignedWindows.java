@@ -8,7 +8,7 @@ import java.time.zone.ZoneOffsetTransition;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds the tumbling, sliding and calendar windows of a time as a node does, for {@link LocalWindows}. */
+/** Finds the tumbling, sliding and calendar windows that contain a given time, as a node does. {@link LocalWindows} uses it. */
 final class AlignedWindows {
     private static final long DAY = 86_400_000;
 
@@ -32,7 +32,7 @@ final class AlignedWindows {
         }
     }
 
-    /** Returns the windows that contain a time, the last one first. */
+    /** Returns the windows that contain the given time, the last one first. */
     List<TimeWindow> at(long time) {
         if (months > 0) {
             return List.of(slice(time));
@@ -56,8 +56,8 @@ final class AlignedWindows {
     }
 
     /**
-     * Returns the slice that contains a time. If the UTC offset changes by whole slices, the repeated hour has two sets of
-     * slices.
+     * Returns the slice that contains the given time. If the UTC offset changes by whole slices, the repeated hour has two sets
+     * of slices.
      */
     TimeWindow slice(long time) {
         long shown = time + ahead(time) - offset;

@@ -16,7 +16,7 @@ public final class AsyncCalls {
     /** The outcome of an attempt. Either the results or the error is null. */
     private record Outcome(Attempt attempt, List<Object> results, Throwable error) {}
 
-    /** The call for one record, through all its attempts. Times are those of {@link #now}. */
+    /** The call for one record, through all its attempts. Times come from {@link #now}. */
     private static final class Call {
         Object input;
         long started;
@@ -77,8 +77,8 @@ public final class AsyncCalls {
     }
 
     /**
-     * Makes the calls, and emits their results in order. After a failure it starts no further call, but waits for the open ones: the
-     * node may send the batch again at once, which must not exceed the capacity.
+     * Makes the calls, and emits their results in order. After a failure it starts no further call, but waits for the open ones:
+     * the node may send the batch again at once, and the calls in flight must not exceed the capacity.
      */
     void process(TypeInformation<?> type) throws Exception {
         List<Call> calls = new ArrayList<>();

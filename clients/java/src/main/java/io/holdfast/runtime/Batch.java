@@ -94,7 +94,7 @@ public final class Batch {
         }
     }
 
-    /** Returns the current record of a Kafka source, with this value. */
+    /** Returns the current record of a Kafka source, with {@code value} as its value. */
     public ConsumerRecord<byte[], byte[]> consumerRecord(byte[] value) throws IOException {
         List<byte[]> parts = Objects.requireNonNullElse(headers.get(index, Port.BYTES_LIST), List.of());
         List<Header> all = new ArrayList<>();

@@ -16,8 +16,9 @@ import java.io.Serializable;
 import java.util.Arrays;
 
 /**
- * The mapping of a JSON schema. With a mapper of the program, or in a job with Flink's semantics, it uses getters and setters, as
- * Flink does. Otherwise it uses fields, and compares its first results with Flink's to warn of a difference.
+ * The mapping between objects and JSON that a JSON schema uses. If the program supplies a mapper, or the job has Flink's
+ * semantics, the mapping uses getters and setters, as Flink does. Otherwise it uses fields, and warns if its first results differ
+ * from Flink's.
  */
 public final class BeanJson implements Serializable {
     @JsonFormat(shape = JsonFormat.Shape.OBJECT)

@@ -29,7 +29,7 @@ public final class ChangeRows {
         columns = RowColumns.of(rowType);
     }
 
-    /** Reports whether a type is {@link Change}, with any argument. */
+    /** Reports whether a type is {@link Change}, with any type argument. */
     public static boolean isChange(Type type) {
         return MAPPER.constructType(type).hasRawClass(Change.class);
     }
@@ -108,7 +108,10 @@ public final class ChangeRows {
         return Rows.join(row);
     }
 
-    /** Returns a selector that reads the primary key as a type: a single column as its value, several as the fields of a class. */
+    /**
+     * Returns a selector that reads the primary key as the given type. A single column is read as its value, and several columns
+     * are read as the fields of a class.
+     */
     public static <T, K> KeySelector<Change<T>, K> keyAs(TypeInformation<K> type) {
         if (type.getJavaType() == null) {
             throw new IllegalArgumentException("to join changes by their primary key, key the stream by a number, a text or a record; "

@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
 /** Reads the rows of a column. An absent column has null in every row. */
 final class ColumnReader {
     /**
-     * Finds the array that holds a column's data, which protobuf reveals only to an output. That avoids a copy of the data in
+     * Finds the array that holds a column's data, which protobuf reveals only to a ByteOutput. This avoids a copy of the data in
      * each call.
      */
     private static final class InPlace extends ByteOutput {

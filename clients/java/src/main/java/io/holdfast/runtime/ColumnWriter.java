@@ -18,7 +18,7 @@ final class ColumnWriter {
         return writer.take();
     }
 
-    /** Adds a row, and returns its number of bytes. */
+    /** Adds a row, and returns its size in bytes. */
     int add(byte[] row) {
         column.addLengths(row == null ? -1 : row.length);
         if (row == null) {

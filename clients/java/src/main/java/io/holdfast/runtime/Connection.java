@@ -43,7 +43,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             Set.of(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED, Status.Code.UNIMPLEMENTED);
     private static final int CLOSE_SECONDS = 5;
 
-    /** Why the stream ended without End. */
+    /** The reason why the stream ended without an End message. */
     volatile String broken = "the node is silent";
     volatile boolean greeted;
     private final Session session;
@@ -77,7 +77,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING).setFullMethodName("holdfast.simple.v1." + name).build();
     }
 
-    /** Waits for the End, and then closes the functions. Returns null if the stream breaks or falls silent first. */
+    /** Waits for the End message, and then closes the functions. Returns null if the stream breaks or falls silent first. */
     End await() throws InterruptedException, ExecutionException {
         try {
             for (long left = 1; left > 0; left = deadline - System.nanoTime()) {
@@ -204,7 +204,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         return new Task(session.graph.head(first.getStep()), first.getOpen(), references, a -> send(RunRequest.newBuilder().setAnswer(a)));
     }
 
-    /** Receives the job's committed output from this node, or stops receiving it if the name is empty. */
+    /** Starts receiving the job's committed output from this node. An empty job name stops the delivery. */
     private synchronized void deliverFor(String job) {
         if (!abandoned) {
             session.deliveries.forEach(sink -> sink.follow(job.isEmpty() ? null : new Delivery.Route(channel, address, job)));

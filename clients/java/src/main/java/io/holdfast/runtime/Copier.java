@@ -5,7 +5,7 @@ package io.holdfast.runtime;
  * whose encoding cannot fail, so the encoding of a copy can be deferred or skipped.
  */
 public interface Copier {
-    /** The remaining size budget of a copy. A copier that cannot copy a value refuses it here. */
+    /** The remaining size budget of a copy. A copier that cannot copy a value reports that through this object. */
     final class Room {
         /** Even with six bytes for each character, an encoded value of this size is within all limits. */
         private static final int BYTES = 256 << 10;
@@ -23,7 +23,7 @@ public interface Copier {
             return left < 0 ? null : copy;
         }
 
-        /** Returns roughly how many bytes the last copy has. */
+        /** Returns the approximate size of the last copy, in bytes. */
         int used() {
             return BYTES - left;
         }
@@ -54,6 +54,6 @@ public interface Copier {
         }
     }
 
-    /** Copies a value that is not null. The result is invalid if the room is used up afterwards. */
+    /** Copies a value that is not null. The result is invalid if {@code room} is exhausted afterwards. */
     Object copy(Object value, Room room);
 }

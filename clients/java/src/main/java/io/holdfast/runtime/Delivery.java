@@ -16,7 +16,7 @@ final class Delivery {
     /** The node that runs the program, and the job that the program works for. */
     record Route(Channel channel, String address, String job) {}
 
-    /** One stream. The fields of the outer instance, and all use of the call, are guarded by that instance. */
+    /** One stream. The outer instance's lock guards that instance's fields and every use of the gRPC call. */
     private final class Stream extends ClientCall.Listener<DeliverResponse> {
         final ClientCall<DeliverRequest, DeliverResponse> call = route.channel.newCall(DELIVER, CallOptions.DEFAULT);
         Future<?> writing = CompletableFuture.completedFuture(null);

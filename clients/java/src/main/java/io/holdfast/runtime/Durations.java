@@ -2,7 +2,7 @@ package io.holdfast.runtime;
 
 import java.time.Duration;
 
-/** Checks of durations, whose sign the unsigned fields of a plan would lose. */
+/** Validates durations, because a plan's unsigned fields would lose the sign. */
 public final class Durations {
     private Durations() {}
 

@@ -39,7 +39,7 @@ public final class Graph {
         this.config = config;
     }
 
-    /** Adds a node after the nodes whose output it takes. */
+    /** Adds a node. The nodes that feed it must already have been added. */
     public Node add(Node node) {
         node.graph = this;
         nodes.add(node);
@@ -72,7 +72,7 @@ public final class Graph {
         return node;
     }
 
-    /** Builds the steps. A graph does that only once. */
+    /** Builds the steps. A graph is compiled only once. */
     public List<Step> compile() throws Exception {
         if (nodes.isEmpty()) {
             throw new IllegalStateException("the job has no steps: call fromSource or fromData first, and again after each execute");

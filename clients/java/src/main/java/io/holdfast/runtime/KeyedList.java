@@ -10,7 +10,9 @@ import java.util.*;
 final class KeyedList<T> extends KeyedState implements ListState<T> {
     private final TypeInformation<T> type;
     private final Map<Integer, List<byte[]>> lists = new HashMap<>();
-    /** By key, the elements added to a list that has not been read. Many functions add far more often than they read. */
+    /**
+     * The elements added to each key's list while that list has not been read. Many functions add far more often than they read.
+     */
     private final Map<Integer, List<byte[]>> added = new HashMap<>();
 
     KeyedList(Task task, int index, TypeInformation<T> type) {

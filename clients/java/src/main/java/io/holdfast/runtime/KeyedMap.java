@@ -11,7 +11,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.*;
 
-/** A map state. Keys are equal if their bytes are, and come in the order of their bytes, or in that of Flink's RocksDB. */
+/**
+ * A map state. Keys are equal if their bytes are, and are sorted either by their bytes or as Flink's RocksDB backend sorts them.
+ */
 final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
     /**
      * The known entries of a key's map. Until the whole map is loaded, an entry that is known to be missing has the value null.
@@ -25,7 +27,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
             this.whole = whole;
         }
 
-        /** Adds the map as it was when the call began. */
+        /** Merges in the map's contents from the start of the call. */
         void complete(List<byte[]> parts) {
             for (int i = 0; i < parts.size(); i += 2) {
                 if (!entries.containsKey(parts.get(i))) {

@@ -16,7 +16,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     private final T defaultValue;
     /** The written values by key, with null for keys that were not written. */
     private byte[][] written;
-    /** By key, a private copy of the value. It is null if the value is not known or cannot be copied. */
+    /** A private copy of each key's value. An element is null if the value is not known or cannot be copied. */
     private Object[] copies;
     private final Copier.Room room = new Copier.Room();
 

@@ -26,14 +26,14 @@ final class LocalFunction implements LocalRunner.LocalStep {
     Task task;
     private final LocalRunner runner;
     private final Node node;
-    /** The step whose watermark the function sees: a window function sees the one that fires its window. */
+    /** The step whose watermark the function sees: a window function sees the watermark that fires its window. */
     private final int timeOf;
     private final Map<List<Object>, List<Part>> states = new HashMap<>();
     private final TreeSet<Timer> eventTimers = new TreeSet<>(BY_TIME);
     private final TreeSet<Timer> clockTimers = new TreeSet<>(BY_TIME);
-    /** By key: how many timers were set after the end of the input. */
+    /** For each key, the number of timers that were set after the end of the input. */
     private final Map<ByteString, Integer> setAtEnd = new HashMap<>();
-    /** By key, in the order of their times. */
+    /** The waiting records of each key, sorted by time. */
     private final Map<ByteString, List<Waiting>> waiting = new HashMap<>();
     private Answer.Builder answer;
 
@@ -82,7 +82,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
         release(row.key());
     }
 
-    /** Returns the time of a key's first timer of event time that is after a given time. */
+    /** Returns the time of the key's first event-time timer that is later than {@code after}. */
     private long firstTimer(ByteString key, long after) {
         return eventTimers.stream().filter(timer -> timer.time > after && timer.key.equals(key))
                 .mapToLong(Timer::time).findFirst().orElse(Long.MAX_VALUE);

@@ -5,7 +5,7 @@ import java.util.*;
 
 /** An interval join of a {@link LocalRunner}. */
 final class LocalIntervalJoin implements LocalRunner.LocalStep {
-    /** A record that is kept until data time reaches a time. */
+    /** A record that is kept until data time reaches its expiry time. */
     private static final class Kept {
         final LocalRunner.Row row;
         final long until;
@@ -49,7 +49,8 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
         Kept mine = new Kept(row, runner.strict || provisional ? until : lastPartner);
         mine.due = runner.strict ? until : lastPartner;
         if (mine.due <= runner.watermarks[index] && !runner.strict && !provisional) {
-            // Its partner is probably in the same backlog, so it waits as long as a value at the current watermark would.
+            // The record's partner is probably in the same backlog, so the record waits as long as one at the current watermark
+            // would.
             mine.due = runner.watermarks[index] + Math.max(join.getUpperMs(), 1);
         }
         (argument == 0 ? lefts : rights).add(mine);

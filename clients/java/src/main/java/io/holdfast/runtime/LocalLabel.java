@@ -19,7 +19,7 @@ record LocalLabel(Stamp stamp, boolean revision) {
             this.replaces = replaces;
         }
 
-        /** Withdraws the results that it replaces. */
+        /** Withdraws the results that this result replaces. */
         void takeOver() {
             replaces.forEach(old -> old.withdrawn = true);
         }

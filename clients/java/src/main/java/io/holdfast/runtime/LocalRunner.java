@@ -41,7 +41,7 @@ public final class LocalRunner {
     final Graph graph;
     final List<Step> steps;
     final boolean strict;
-    /** The watermark of each step. Time advances in one step after another. */
+    /** The watermark of each step. Time advances in one step at a time. */
     final long[] watermarks;
     final long[] dataTimes;
     final LocalLags lags;
@@ -122,7 +122,7 @@ public final class LocalRunner {
         return values;
     }
 
-    /** Returns a supplier that reports whether the current record has been withdrawn since. */
+    /** Returns a supplier that reports whether the current record has been withdrawn since this call. */
     public BooleanSupplier whetherWithdrawn() {
         return label::isWithdrawn;
     }

@@ -6,14 +6,14 @@ import io.holdfast.simple.v1.JoinKind;
 import java.io.IOException;
 import java.util.*;
 
-/** A table join of a {@link LocalRunner}, with the newest row or as of the time of each value. */
+/** A table join of a {@link LocalRunner}. It joins each value with the newest row, or with the row as of the value's time. */
 final class LocalTableJoin implements LocalRunner.LocalStep {
     /** A value of an as-of join, which is kept until data time has passed it. */
     private static final class Kept {
         final LocalRunner.Row value;
-        /** The watermark at which it is joined. */
+        /** The watermark at which the value is joined. */
         final long due;
-        /** The stamp of its result once it has been joined, and the row that it has been joined with. */
+        /** Once the value has been joined, the stamp of its result and the row that it was joined with. */
         LocalLabel.Stamp stamp;
         LocalRunner.Row row;
 
@@ -47,7 +47,8 @@ final class LocalTableJoin implements LocalRunner.LocalStep {
         } else if (!asOf) {
             emit(row, rowOf(row.key(), row.time()), row.label());
         } else if (row.time() > runner.dataTimes[index]) {
-            // Behind the watermark, the value's row may be in the same backlog, so it waits until either time advances.
+            // If the value is behind the watermark, its row may be in the same backlog. The value waits until the watermark or
+            // data time advances.
             values.add(new Kept(row, row.time() > watermark || row.label().stamp() != null ? row.time() : watermark + 1));
         }
     }
@@ -63,7 +64,7 @@ final class LocalTableJoin implements LocalRunner.LocalStep {
         return new LocalRunner.Row(row.key(), Rows.join(columns), row.time()).with(row.label());
     }
 
-    /** Returns the row that a key had at a time, or in a plain join its newest; null if there is none. */
+    /** Returns the key's row as of the given time, or the key's newest row in a plain join. Returns null if there is none. */
     private LocalRunner.Row rowOf(ByteString key, long time) {
         return rows.stream().filter(row -> row.key().equals(key) && (!asOf || row.time() <= time && !row.label().isWithdrawn()))
                 .reduce((a, b) -> !asOf || b.time() >= a.time() ? b : a)
@@ -76,7 +77,7 @@ final class LocalTableJoin implements LocalRunner.LocalStep {
         }
     }
 
-    /** Joins a value, unless it has been joined with the same row. */
+    /** Joins a value, unless it has already been joined with the same row. */
     private void joinAsOf(Kept kept) throws Exception {
         LocalRunner.Row row = rowOf(kept.value.key(), kept.value.time());
         boolean again = kept.stamp != null;

@@ -23,7 +23,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
         LocalLabel.Stamp stamp;
         /** The earlier results that the pane's result replaces. */
         final List<Emitted> earlier = new ArrayList<>();
-        /** Set if the watermark had already passed the pane when it changed. */
+        /** Set if the pane changed after the watermark had passed it. */
         boolean behind;
         final List<List<LocalRunner.Row>> rows = List.of(new ArrayList<>(), new ArrayList<>());
 
@@ -44,7 +44,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
     private final long lateness;
     private final List<Pane> panes = new ArrayList<>();
     private final Map<LocalRunner.Row, Integer> arrivals = new IdentityHashMap<>();
-    /** The records of each key, for windows of a count. */
+    /** For count windows, the records of each key. */
     private final Map<ByteString, List<LocalRunner.Row>> counted = new HashMap<>();
 
     LocalWindows(LocalRunner runner, int index) {

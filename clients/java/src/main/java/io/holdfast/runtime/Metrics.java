@@ -128,7 +128,9 @@ final class Metrics {
         this.ofTask = ofTask;
     }
 
-    /** Returns the metric with a name, and creates it if necessary. A metric beyond the limits works, but is not reported. */
+    /**
+     * Returns the metric with the given name, and creates it if necessary. A metric beyond the limits works, but is not reported.
+     */
     private <M extends Readable> M get(Class<M> kind, String group, String name, Supplier<M> make) {
         Readable kept = all.computeIfAbsent(new Name(kind, group, name), any -> admits(group, name) ? make.get() : null);
         return kept != null ? kind.cast(kept) : make.get();

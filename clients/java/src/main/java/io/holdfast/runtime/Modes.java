@@ -37,8 +37,8 @@ public record Modes(boolean flink, boolean objectReuse, boolean strictTime) {
     }
 
     /**
-     * Chooses between the behaviour of a released class and that of Flink's class with the same name. It warns if the two differ
-     * in a job without Flink's semantics.
+     * Chooses between a class's released behaviour and the behaviour of Flink's class with the same name. It warns if the two
+     * differ in a job without Flink's semantics.
      */
     public <T> T choose(T released, T inFlink, String difference) {
         if (!flink && !released.equals(inFlink)) {

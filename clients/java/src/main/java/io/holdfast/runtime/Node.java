@@ -16,8 +16,8 @@ public final class Node {
     }
 
     /**
-     * How records are routed to subtasks. The selector and its type are null without keys, and the partitioner is null unless it
-     * is custom.
+     * How records are routed to subtasks. The selector and its type are null without keys, and the partitioner is null unless the
+     * partitioning is custom.
      */
     public record Routing(Partitioning partitioning, KeySelector<?, ?> selector, TypeInformation<?> keyType, Partitioner<?> custom) {
         public static final Routing FORWARD = new Routing(Partitioning.PARTITIONING_UNSPECIFIED, null, null, null);
@@ -50,7 +50,7 @@ public final class Node {
     public Node follows;
     /** For a window, the function that computes its accumulators, if it has one. */
     public Node fold;
-    /** The settings of a window that keeps one accumulator and has no fold, or else null. */
+    /** The settings of a window that keeps one accumulator and has no fold. It is null for other nodes. */
     public WindowAccumulators.Spec accumulators;
     /** For a function whose input is lists of a window's values, the type of those values. Otherwise null. */
     public TypeInformation<?> elements;
@@ -58,7 +58,7 @@ public final class Node {
     public AsyncCalls.Spec async;
     /** The function of a sink of committed output; else null. */
     public CommittedSink<?> committed;
-    /** For a source of the program, a node outside the plan that has its function and the type of its values; else null. */
+    /** For a program-defined source, a node outside the plan that holds the source's function and value type. Otherwise null. */
     Node source;
     /** Opens the function's copy. It is null for most functions. */
     public Opener opener;
@@ -85,7 +85,7 @@ public final class Node {
     int consumers;
     /** The key type of a function that is attached to another program's job, and so has no edges. */
     TypeInformation<?> attachedKeys;
-    /** The node that has the uid and the name of the operator to which this one belongs. */
+    /** The node that holds the uid and the name of this node's operator. */
     private Node owner = this;
     /** Set if this node's output is the output of that operator. */
     private boolean emits = true;
@@ -96,7 +96,7 @@ public final class Node {
         arguments.forEach(argument -> argument.edges.forEach(edge -> edge.from.consumers++));
     }
 
-    /** Makes this node a function, with the logic for each argument. */
+    /** Makes this node call the given function. {@code logicOfArguments} holds the logic for each argument. */
     public Node calls(Object code, List<Logic<?, ?, ?>> logicOfArguments) {
         function = Objects.requireNonNull(code, "the function is null");
         logic = logicOfArguments;
@@ -123,7 +123,10 @@ public final class Node {
         return !given.isEmpty() ? given : hasName ? type.getSimpleName() : original.callSite;
     }
 
-    /** Returns the names under which a peek shows this function's output: its label, and the uids of the steps that it stands for. */
+    /**
+     * Returns the names under which a peek shows this function's output: the function's label, and the uids of the steps that the
+     * function stands for.
+     */
     Set<String> peekNames() {
         Set<String> names = new HashSet<>(emits ? Set.of(label()) : Set.of());
         for (Node node : emits ? List.of(this, owner) : List.of(this)) {
@@ -139,7 +142,7 @@ public final class Node {
         step.setFunction(change.apply(step.getFunction().toBuilder()));
     }
 
-    /** Sets the policy for the nodes of one operator, from this node back to the first. */
+    /** Sets the policy for the nodes of one operator, from this node back to {@code first}. */
     public void onError(Policy own, Node first) {
         policy = own;
         step.setOnError(own.declared());

@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 /**
  * The policy of an operator or a job for records that fail.
  *
- * @param retried the exceptions after which a retry applies; empty for all
+ * @param retried the exceptions that cause a retry; empty means all exceptions
  */
 public record Policy(RecordErrors declared, List<Class<?>> retried) {
     /** Limits the search through causes, because a chain of causes may be cyclic. */

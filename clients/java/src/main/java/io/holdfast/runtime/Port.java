@@ -31,8 +31,8 @@ final class Port {
     private final KeyWatch watch = new KeyWatch();
     private int count;
     /**
-     * The number of leading rows whose values equal those of their causes. If that holds for all rows, the answer omits the
-     * values.
+     * The number of leading rows whose values equal those of the input records that caused them. If that holds for all rows, the
+     * answer omits the values.
      */
     private int unchanged;
     private boolean ownTimestamps;

@@ -10,7 +10,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The times, metrics and samples of the functions of one task. The connection's reporter thread calls charge and report. */
+/**
+ * The times, metrics and samples of the functions of one task. The connection's reporter thread calls {@code charge} and {@code
+ * report}.
+ */
 final class Probe {
     static final int IDLE = -1;
     /** The node truncates a sample to less than this length, and marks it as truncated. */
@@ -70,7 +73,10 @@ final class Probe {
         enter(0);
     }
 
-    /** Samples a value of a function for a row of the call, under each of the function's names that is wanted. */
+    /**
+     * Samples a value that a function emitted for row {@code cause} of the call. It takes one sample for each of {@code names}
+     * that a peek wants.
+     */
     void sample(Set<String> names, Object value, int cause) {
         for (String name : names) {
             if (peeks.getOrDefault(name, 0) > 0) {
@@ -86,7 +92,7 @@ final class Probe {
         return samples;
     }
 
-    /** Returns a value as text, by its fields if its class has no toString. Formatting never fails the job. */
+    /** Formats a value as text. If its class has no toString, the text lists its fields. Formatting never fails the job. */
     private static String shown(Object value, int depth) {
         try {
             if (value instanceof byte[] bytes) {

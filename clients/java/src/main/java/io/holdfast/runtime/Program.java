@@ -96,7 +96,7 @@ public final class Program {
         return restore;
     }
 
-    /** Lets the process end with the status if nobody catches the exception in the main thread. */
+    /** Makes the process exit with {@code status} if the main thread does not catch {@code exception}. */
     public static void exitIfUncaught(Exception exception, int status) {
         Thread.UncaughtExceptionHandler before = Thread.currentThread().getUncaughtExceptionHandler();
         if (isMainThread()) {

@@ -59,7 +59,7 @@ public final class QueryNodes {
         this.timeout = timeout;
     }
 
-    /** Returns the first answer of a node. */
+    /** Sends the request, and returns the first answer that a node gives. */
     public QueryResponse send(QueryRequest request) throws IOException {
         try {
             return tryAll(request, Deadline.after(timeout.toMillis(), TimeUnit.MILLISECONDS));

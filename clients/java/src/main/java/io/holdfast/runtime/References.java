@@ -31,7 +31,7 @@ final class References {
         }
     }
 
-    /** Keeps a copy of a value, and returns the reference to it; null if the value must be encoded. */
+    /** Keeps a copy of the value, and returns a reference to the copy. Returns null if the value must be encoded instead. */
     byte[] keep(Object value, Copier copier) {
         Object copy = value == null || bytes > ROUND_BYTES ? null : room.copy(copier, value);
         if (copy == null) {
@@ -64,7 +64,7 @@ final class References {
         });
     }
 
-    /** Reports whether bytes of a type are a reference. */
+    /** Reports whether the bytes, which encode a value of the given type, are a reference. */
     static boolean isReference(byte[] bytes, TypeInformation<?> type) {
         return type.copier() != null && bytes != null && bytes.length == BYTES && bytes[0] == MARK;
     }

@@ -13,7 +13,7 @@ final class Reporter {
     /** A prime number, so that sampling does not keep step with timers of user code. */
     private static final int SAMPLE_EVERY_MS = 23;
 
-    /** The probes by the numbers of their instances. */
+    /** The probes, keyed by instance number. */
     final Map<Integer, Probe> probes = new ConcurrentHashMap<>();
     private final BlockingQueue<Log> logLines;
     private final ScheduledExecutorService thread;
@@ -31,7 +31,7 @@ final class Reporter {
         probes.values().forEach(probe -> probe.charge(elapsed));
     }
 
-    /** Sends a message for each instance, so that none can be too large, and one with the log lines. */
+    /** Sends one message per instance, so that no message is too large. It sends another message with the log lines. */
     void report(Consumer<Report.Builder> send) {
         thread.execute(() -> {
             List<Log> lines = new ArrayList<>();

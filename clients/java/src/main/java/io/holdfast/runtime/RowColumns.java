@@ -27,7 +27,7 @@ public final class RowColumns {
         return declaration(Rows.MAPPER.constructType(type), List.of());
     }
 
-    /** Returns the type of each column by its name, in the order of the fields. */
+    /** Returns the type of each column, keyed by column name and in field order. */
     static Map<String, JavaType> of(JavaType type) {
         Map<String, JavaType> columns = new LinkedHashMap<>();
         if (type.isContainerType() || type.isEnumType() || type.isAbstract() || type.isTypeOrSubTypeOf(Tuple.class)

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 
 /** Turns values into the keys and rows that a file sink or a PostgreSQL sink takes (rule S25). */
 public final class RowEncoder {
-    /** The key of a row that was taken out of a change, and so has Debezium's forms. */
+    /** The key of a row that was taken out of a change, and so uses Debezium's value formats. */
     private static final byte[] CHANGE_MARK = "\"change\"".getBytes(StandardCharsets.UTF_8);
     /** The placeholder values that Debezium puts into the columns of a deleted row that the database has not logged. */
     private static final Pattern FILLER = Pattern.compile("null|false|\"?(\\[]|\\{}|[-0.:]*)\"?|\"1970-01-01.*\"");

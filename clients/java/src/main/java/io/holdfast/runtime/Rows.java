@@ -21,9 +21,12 @@ import java.util.*;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Converts between values and rows (docs/formats.md). A field of the type Optional is null exactly if it is absent from the row. */
+/**
+ * Converts between values and rows (docs/formats.md). A field of the type Optional is null if and only if it is absent from the
+ * row.
+ */
 public final class Rows {
-    /** Says that a row does not fit the type that it is read as. */
+    /** Thrown when a row does not fit the type that it is read as. */
     static final class MismatchException extends IOException {
         MismatchException(String message, Throwable cause) {
             super(message, cause);
@@ -116,7 +119,7 @@ public final class Rows {
         }
     }
 
-    /** Returns any value in the notation of rows. */
+    /** Encodes any value in the JSON notation that rows use. */
     public static byte[] write(Object value) throws IOException {
         return value instanceof Change<?> change ? ChangeRows.write(change) : MAPPER.writeValueAsBytes(value);
     }

@@ -20,7 +20,7 @@ public final class Shape {
         }
     };
 
-    /** The fields of an instance that reflection may use, transient ones included. A record has them in the order of its components. */
+    /** The instance fields that reflection may use, including transient ones. For a record, they are in component order. */
     public final List<Field> allFields;
     /** The fields that are stored: neither transient nor made by the compiler. */
     public final List<Field> fields;
@@ -89,7 +89,10 @@ public final class Shape {
         return constructor != null ? constructor.newInstance(components) : allocate();
     }
 
-    /** Makes an instance without running a constructor of the class. The JDK's factory is named by reflection, since javac warns of it. */
+    /**
+     * Makes an instance without running a constructor of the class. The JDK's factory is accessed by reflection, since javac
+     * warns about it.
+     */
     public Object allocate() throws ReflectiveOperationException {
         if (blank == null) {
             Class<?> factory = Class.forName("sun.reflect.ReflectionFactory");
@@ -99,7 +102,10 @@ public final class Shape {
         return blank.newInstance();
     }
 
-    /** Makes an instance whose fields have the values of an original, without running a constructor. It is not for records. */
+    /**
+     * Creates an instance with the same field values as {@code original}, without running a constructor. It does not work for
+     * records.
+     */
     Object shallowCopy(Object original) throws ReflectiveOperationException {
         if (assign == null) {
             MethodType both = MethodType.methodType(void.class, Object.class, Object.class);

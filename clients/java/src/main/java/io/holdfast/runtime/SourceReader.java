@@ -10,7 +10,9 @@ import java.io.IOException;
 import java.util.*;
 import java.util.stream.IntStream;
 
-/** Answers the calls for a source of the program (rule S24). Each copy of the source's function lives in an inner {@link Task}. */
+/**
+ * Answers the calls for a program-defined source (rule S24). Each copy of the source's function lives in an inner {@link Task}.
+ */
 final class SourceReader {
     private final Task task;
     private final Node code;

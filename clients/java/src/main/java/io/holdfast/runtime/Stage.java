@@ -111,7 +111,7 @@ public final class Stage<O> implements Collector<O> {
         }
     }
 
-    /** Samples a value if a user peeks at this function. */
+    /** Samples a value if a user is peeking at this function. */
     void sample(Object value) {
         if (probe.peeks != null) {
             probe.sample(peekNames, value, task.batch.index);

@@ -21,7 +21,7 @@ final class Task {
     /** Above this size an answer continues in a new message. One more row or value still fits the limits of rule S1. */
     private static final int PART_BYTES = 960 << 10;
     static final int ROW_BYTES = 3 << 20;
-    /** The largest value of state. The node checks the lower limits of some backends and kinds of state. */
+    /** The maximum size of a state value. The node checks the lower limits of some backends and kinds of state. */
     static final int STATE_BYTES = 16 << 20;
     /** An upper bound on the bytes that a row takes in addition to its data. */
     private static final int ROW_OVERHEAD = 40;
@@ -41,14 +41,17 @@ final class Task {
     /** The node's reply to a read. */
     final BlockingQueue<Found> found = new LinkedBlockingQueue<>();
     private final Timers.Builder timers = Timers.newBuilder();
-    /** By key index: the earliest timer of event time that this call has set. It is null unless the call may postpone records. */
+    /**
+     * For each key index, the earliest event-time timer that this call has set. The array is null unless the call may postpone
+     * records.
+     */
     private long[] firstTimers;
     private final Consumer<Answer> answers;
-    /** By argument: the type of its values, which may also read references. */
+    /** The value type of each argument. These types may also read references. */
     private final TypeInformation<?>[] types;
     /** The accumulators of a window, or null for other steps. */
     private WindowAccumulators accumulators;
-    /** The reader of a source of the program, or null for other steps. */
+    /** The reader of a program-defined source, or null for other steps. */
     private final SourceReader source;
     private int size;
 
@@ -77,7 +80,7 @@ final class Task {
         return own ? references.reading(argument.type(), false) : argument.type();
     }
 
-    /** Opens a copy of the node's function, and writes the states that it asks for into the node's step. */
+    /** Opens a copy of the node's function, and writes the states that the function asks for into the node's step. */
     static void declareStates(Node node) throws Exception {
         Task task = new Task(node, Open.newBuilder().setParallelism(1).build(), new References(), null);
         try {

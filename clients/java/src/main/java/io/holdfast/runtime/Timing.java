@@ -8,7 +8,7 @@ import java.util.*;
 
 /**
  * Assigns watermark strategies to sources. A program may assign timestamps anywhere after stateless functions, but only the
- * source generates watermarks. It uses a single strategy, and timestamps that are assigned in its own subtasks.
+ * source generates watermarks. The source uses a single strategy, and timestamps that are assigned in its own subtasks.
  */
 public final class Timing {
     /** The strategies that a source has been given so far. */
@@ -28,9 +28,9 @@ public final class Timing {
     }
 
     /**
-     * Gives a strategy to the source of a node, and returns the node after which its assigner belongs. If the source already has
-     * another strategy, the result is a copy of the node that follows a second reader of the source. The watermarks are null for
-     * the defaults.
+     * Sets a strategy on the source that feeds {@code node}, and returns the node that the strategy's assigner should follow. If
+     * the source already has another strategy, the result is a copy of {@code node} that follows a second reader of the source.
+     * {@code watermarks} is null for the defaults.
      */
     public Node tell(Node node, Watermarks watermarks, boolean assigns, Modes modes) {
         Node source = sourceOf(node);

@@ -40,7 +40,7 @@ final class Values {
         }
     };
 
-    /** The copies so far, by their originals. It is null while the value is assumed to be a tree, which is much cheaper. */
+    /** Maps each original to its copy so far. The map is null while the value is assumed to be a tree, which is much cheaper. */
     private final Map<Object, Object> copies;
     private int depth;
 
@@ -78,7 +78,7 @@ final class Values {
         return copy;
     }
 
-    /** Notes a copy before its parts are copied, which may refer to it. */
+    /** Records a copy before its parts are copied, because the parts may refer back to it. */
     private <T> T begun(Object original, T copy) {
         if (copies != null) {
             copies.put(original, copy);
@@ -214,7 +214,7 @@ final class Values {
         return copy != null ? copy : Shape.of(Shape.of(value.getClass()).arrivesAs()).construct();
     }
 
-    /** Copies an instance of a class of the JDK, or of one that extends such a class. */
+    /** Copies an instance of a JDK class, or of a subclass of a JDK class. */
     private Object closed(Object value) throws ReflectiveOperationException {
         if (value instanceof Optional<?> optional) {
             return Optional.ofNullable(part(optional.orElse(null)));

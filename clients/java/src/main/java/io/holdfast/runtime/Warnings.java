@@ -14,7 +14,7 @@ public final class Warnings {
 
     private Warnings() {}
 
-    /** Logs a text once. It must not contain values of records, or the number of remembered texts would have no limit. */
+    /** Logs a text once. The text must not contain record values, or the number of remembered texts would have no limit. */
     public static void once(String text) {
         if (!GIVEN.add(text)) {
             return;

@@ -5,7 +5,7 @@ public interface OperatorStateStore {
     /** Returns a list whose elements are redistributed when the parallelism changes. */
     <T> ListState<T> getListState(ListStateDescriptor<T> descriptor);
 
-    /** Returns a list that has the elements of all subtasks after a restore. */
+    /** Returns a list that contains the elements of all subtasks after a restore. */
     <T> ListState<T> getUnionListState(ListStateDescriptor<T> descriptor);
 
     /** Returns a map that is the same in all subtasks. */

@@ -2,7 +2,7 @@ package io.holdfast.state;
 
 import java.util.Map;
 
-/** A map that can be read. */
+/** A read-only map. */
 public interface ReadOnlyBroadcastState<K, V> {
     /** Returns the value of a key, or null if there is none. */
     V get(K key) throws Exception;

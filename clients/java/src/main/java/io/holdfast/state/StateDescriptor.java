@@ -4,7 +4,7 @@ import io.holdfast.runtime.Modes;
 import io.holdfast.simple.v1.StateKind;
 import io.holdfast.types.TypeInformation;
 
-/** Declares a state. The job finds it again by its name and the uid of the operator. */
+/** Declares a state. The job identifies the state by its name and the operator's uid. */
 public abstract class StateDescriptor<T> {
     final io.holdfast.simple.v1.State.Builder declaration;
     private final TypeInformation<T> type;

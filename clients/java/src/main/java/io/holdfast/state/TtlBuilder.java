@@ -11,8 +11,9 @@ import java.time.Duration;
  */
 public interface TtlBuilder {
     /**
-     * Builds a {@link StateTtlConfig}, and changes itself as Flink's builder does. Its methods take an {@code Enum}, so that the
-     * methods of StateTtlConfig, which return copies, overload them. The declared type of a variable chooses between the two.
+     * Builds a {@link StateTtlConfig}, and modifies itself in place, as Flink's builder does. Its methods take an {@code Enum},
+     * so that the methods of StateTtlConfig, which return copies, overload them. The declared type of a variable chooses between
+     * the two.
      */
     class Builder {
         /**

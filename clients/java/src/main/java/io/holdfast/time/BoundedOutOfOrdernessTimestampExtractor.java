@@ -3,7 +3,7 @@ package io.holdfast.time;
 import io.holdfast.functions.Function;
 import java.time.Duration;
 
-/** Flink 1's form of {@link WatermarkStrategy#forBoundedOutOfOrderness} with an assigner. */
+/** The Flink 1 equivalent of {@link WatermarkStrategy#forBoundedOutOfOrderness} with a timestamp assigner. */
 public abstract class BoundedOutOfOrdernessTimestampExtractor<T> implements Function {
     private final Duration bound;
 

@@ -12,7 +12,10 @@ import java.util.List;
  *     replace their own earlier result
  */
 public record Revision(List<TimeWindow> replaces) {
-    /** Returns the revision that a window function is called for, given the function's collector; null for a first result. */
+    /**
+     * Given a window function's collector, returns the revision that the function is being called for. Returns null for a first
+     * result.
+     */
     public static Revision of(Collector<?> out) {
         return out instanceof Stage<?> stage ? stage.batch().revision() : null;
     }

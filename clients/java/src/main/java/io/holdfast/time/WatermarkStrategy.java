@@ -30,7 +30,7 @@ public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampA
         return new WatermarkStrategy<>(Watermarks.newBuilder().setOutOfOrdernessMs(millis).build(), null);
     }
 
-    /** Takes the times from the values. */
+    /** Extracts the event time from each value with the given assigner. */
     public WatermarkStrategy<T> withTimestampAssigner(SerializableTimestampAssigner<T> timestamps) {
         return new WatermarkStrategy<>(watermarks, timestamps);
     }
@@ -50,7 +50,7 @@ public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampA
         return with(change().setNeverQuiet(quiet == null).setQuietMs(quiet == null ? 0 : Durations.positive("quiet", quiet)));
     }
 
-    /** Makes a source wait while it is more than the drift ahead of the slowest source in its group. */
+    /** Makes a source wait while it is more than {@code maxDrift} ahead of the slowest source in its group. */
     public WatermarkStrategy<T> withWatermarkAlignment(String group, Duration maxDrift) {
         return with(change().setAlignmentGroup(group).setMaxDriftMs(Durations.positive("the drift", maxDrift)));
     }

@@ -15,7 +15,10 @@ import java.math.BigInteger;
 import java.util.*;
 import java.util.function.Supplier;
 
-/** Makes a {@link Copier} for a type that is encoded as JSON. It refuses all values that {@link Plain} would not pass, and some more. */
+/**
+ * Makes a {@link Copier} for a type that is encoded as JSON. The copier refuses every value that fails the test of {@link Plain},
+ * and some others.
+ */
 final class Copiers {
     static final Copier REFUSES = (value, room) -> room.refuse();
     static final Copier SAME = (value, room) -> value;
@@ -147,7 +150,7 @@ final class Copiers {
         return begun.get(declared);
     }
 
-    /** Returns a handle that takes an object and a room, and returns the copy of one field. */
+    /** Returns a handle that takes an object and a {@code Room}, and returns the copy of one field. */
     private static MethodHandle copyOf(Field field, Copier copier) throws ReflectiveOperationException {
         MethodHandle get = LOOKUP.unreflectGetter(field);
         if (field.getType().isPrimitive()) {

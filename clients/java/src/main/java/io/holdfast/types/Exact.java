@@ -61,7 +61,10 @@ final class Exact {
         }
     }
 
-    /** Returns the elements of a collection, an array or an Optional, or the keys and values of a map or an entry alternately. */
+    /**
+     * Returns the elements of a collection, an array or an Optional. For a map or an entry, it returns alternating keys and
+     * values.
+     */
     static List<?> partsOf(Object value) {
         if (value instanceof Map<?, ?> map) {
             return map.entrySet().stream().flatMap(entry -> Stream.of(entry.getKey(), entry.getValue())).toList();
@@ -73,7 +76,7 @@ final class Exact {
         return Arrays.asList(value instanceof Collection<?> all ? all.toArray() : (Object[]) value);
     }
 
-    /** Reports whether a value of the JDK that has no {@code equals} can be compared by its text. */
+    /** Reports whether an instance of a JDK class that has no {@code equals} can be compared by its text. */
     static boolean printsItsContent(Object value) {
         return value instanceof Number || value instanceof CharSequence || value instanceof java.util.regex.Pattern
                 || value instanceof java.util.concurrent.atomic.AtomicBoolean;
@@ -141,7 +144,7 @@ final class Exact {
         return type;
     }
 
-    /** Returns Jackson's JSON for a value whose fields are closed to reflection, if that gives the value back. */
+    /** Returns Jackson's JSON for a value whose fields are closed to reflection, if decoding that JSON restores the value. */
     private static String byJackson(Object value) throws Loss {
         Class<?> type = value.getClass();
         try {

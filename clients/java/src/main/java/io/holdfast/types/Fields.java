@@ -27,7 +27,7 @@ public final class Fields {
         return isItself(of, name) ? of : read(find(of.getClass(), name), of);
     }
 
-    /** Sets the field, and returns the object that has it. For a record, that is a new instance. */
+    /** Sets the field, and returns the object that contains the field. For a record, that is a new instance. */
     public static Object set(Object of, String name, Object value) {
         int dot = name.indexOf('.');
         if (dot >= 0) {

@@ -32,7 +32,7 @@ final class Json {
             .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS, SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
             .addModules(new JavaTimeModule(), new SimpleModule().setSerializerModifier(new WithoutComparators()))
             .build();
-    /** Begins a value in the form {@link Exact}. The space marks extended JSON (docs/protocol.md, 5.9). */
+    /** The prefix of a value in the {@link Exact} encoding. The space marks extended JSON (docs/protocol.md, 5.9). */
     private static final byte[] MARK = " {\"$java\":".getBytes(UTF_8);
 
     /** Refuses a collection with a comparator, which would come back in another order. */
@@ -150,7 +150,10 @@ final class Json {
         }
     }
 
-    /** Writes the exact form. The plain fields of an object follow it, so that other languages and older releases still find them. */
+    /**
+     * Writes the exact form. The plain fields of an object follow that form, so that other languages and older releases still
+     * find them.
+     */
     private static byte[] marked(Object value, byte[] json) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         out.writeBytes(MARK);

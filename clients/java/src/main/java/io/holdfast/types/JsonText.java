@@ -13,7 +13,7 @@ import java.util.Arrays;
  * others.
  */
 final class JsonText {
-    /** Says that Jackson must handle this value. It may be valid or not. */
+    /** Signals that Jackson must handle this value. The value may or may not be valid. */
     static final class Unusual extends RuntimeException {
         private Unusual() {
             super(null, null, false, false);
@@ -43,14 +43,14 @@ final class JsonText {
     /** The digits that were read since this field was last set to 0, as a number. */
     private long digits;
 
-    /** Creates a text for reading. */
+    /** Creates an instance that reads JSON. */
     JsonText(byte[] data, int at, int length) {
         this.data = data;
         this.at = at;
         end = at + length;
     }
 
-    /** Creates a text for writing. */
+    /** Creates an instance that writes JSON. */
     JsonText(int capacity) {
         this(new byte[capacity], 0, 0);
     }
@@ -61,7 +61,7 @@ final class JsonText {
         }
     }
 
-    /** Skips white space, and returns the next byte without taking it; 0 at the end. */
+    /** Skips white space, and returns the next byte without consuming it. Returns 0 at the end. */
     private byte peek() {
         for (; at < end; at++) {
             byte b = data[at];
@@ -77,7 +77,7 @@ final class JsonText {
         return at == end;
     }
 
-    /** Takes the next character if it is this one. */
+    /** Consumes the next character if it equals {@code c}. */
     boolean take(char c) {
         if (peek() != c) {
             return false;
@@ -86,7 +86,7 @@ final class JsonText {
         return true;
     }
 
-    /** Takes these bytes if they come next. */
+    /** Consumes these bytes if they come next. */
     boolean take(byte[] expected) {
         if (peek() != expected[0] || expected.length > end - at) {
             return false;
@@ -104,7 +104,7 @@ final class JsonText {
         return take(NULL);
     }
 
-    /** Takes the beginning of an object or an array, and reports whether it has a member. */
+    /** Consumes the opening bracket of an object or an array, and reports whether a member follows. */
     boolean begin(char open, char close) {
         require(take(open) && ++depth <= DEPTH);
         return !ends(close);

@@ -39,7 +39,7 @@ final class Loss extends IOException {
                 : "Make the field transient, or give the type an encoding with TypeInformation.of(encoder, decoder)"));
     }
 
-    /** Compares a value with what came back from its bytes, by classes and fields. Returns null if nothing was lost. */
+    /** Compares the classes and fields of a value with those of its decoded copy. Returns null if nothing was lost. */
     static Loss between(Object sent, Object arrived) {
         return new Comparison().of(sent, arrived, 0);
     }

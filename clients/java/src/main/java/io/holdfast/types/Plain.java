@@ -80,7 +80,7 @@ final class Plain {
         return begun.get(declared);
     }
 
-    /** Reports whether Jackson writes all fields of a class that are not transient, and can make an instance of them. */
+    /** Reports whether Jackson writes all non-transient fields of the class, and can build an instance from those fields. */
     static boolean hasPlainFields(Class<?> type) {
         Shape shape = Shape.of(type);
         return shape.open && shape.hasConstructor() && !isAnnotated(type)
@@ -102,13 +102,15 @@ final class Plain {
         return true;
     }
 
-    /** Reports whether a class, a member or a supertype has an annotation that may make Jackson leave something out. */
+    /**
+     * Reports whether the class, one of its members or a supertype has an annotation that may make Jackson leave something out.
+     */
     static boolean isAnnotated(Class<?> type) {
         return hasAnnotation(type, (annotation, member) -> member != Tuple.class && !(member instanceof Member part
                 && part.getDeclaringClass() == Tuple.class) && mayLose(annotation, member));
     }
 
-    /** Reports whether a class, a member or a supertype has any annotation for Jackson. */
+    /** Reports whether the class, one of its members or a supertype has any annotation for Jackson. */
     static boolean hasJacksonAnnotation(Class<?> type) {
         return hasAnnotation(type, (annotation, member) -> isForJackson(annotation)) || Stream.of(type.getDeclaredConstructors())
                 .flatMap(each -> Stream.of(each.getParameterAnnotations())).flatMap(Stream::of).anyMatch(Plain::isForJackson);

@@ -183,9 +183,9 @@ final class QuickJson {
     private static final class Bean {
         private final Class<?> type;
         private final Member[] members;
-        /** The constructor, which takes the components of a record, or null for another class. */
+        /** For a record, the constructor that takes its components. It is null for other classes. */
         private final MethodHandle make;
-        /** The values for components of a record that the JSON omits, or null for another class. */
+        /** For a record, the values of components that the JSON omits. It is null for other classes. */
         private final Object[] defaults;
 
         Bean(Class<?> type, Member[] members) throws IllegalAccessException {

@@ -34,7 +34,7 @@ final class Tagged {
         return COPIERS.get(value instanceof Enum<?> constant ? constant.getDeclaringClass() : value.getClass()).copy(value, room);
     }
 
-    /** Makes the copier for all values of a class, which follows {@link #encoder}. */
+    /** Creates the copier for all values of a class. The copier mirrors {@link #encoder}. */
     private static Copier copier(Class<?> type) {
         if (type.getSuperclass() == Tuple.class) {
             return (value, room) -> {
@@ -110,7 +110,7 @@ final class Tagged {
                 + ". Change the class, or give the type an encoding with TypeInformation.of(encoder, decoder)");
     }
 
-    /** Makes the encoder of a list, a set or a map. Under its tag it is read as an instance of {@code read}. */
+    /** Makes the encoder of a list, a set or a map. A value with the given tag is read as an instance of {@code read}. */
     private static TypeInformation.FormEncoder<Object> container(int tag, Class<?> type, Class<?> read) {
         boolean keepsClass = Shape.of(type).mayArriveAs(read);
         return (value, form) -> {

@@ -37,7 +37,7 @@ public abstract class Tuple implements Serializable {
         return (T) fields().get(position);
     }
 
-    /** Sets the field at a position, from 0. */
+    /** Sets the field at a zero-based position. */
     public void setField(Object value, int position) {
         Fields.set(this, Fields.at(position), value);
     }

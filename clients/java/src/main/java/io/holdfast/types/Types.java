@@ -15,7 +15,7 @@ public final class Types {
     /** Text, as UTF-8. */
     public static final TypeInformation<String> STRING =
             new TypeInformation<>("string", String.class, Types::utf8, (data, at, n) -> new String(data, at, n, UTF_8));
-    /** Bytes as they are. */
+    /** Raw bytes, stored unchanged. */
     public static final TypeInformation<byte[]> BYTES =
             new TypeInformation<>("bytes", byte[].class, bytes -> bytes, (data, at, n) -> Arrays.copyOfRange(data, at, at + n));
     /** One byte. */
