@@ -62,5 +62,5 @@ def test_what_needs_the_source_in_the_program_is_refused(build, said):
 
 def test_function_among_the_properties_is_refused():
     env, _ = begin(oauth_cb=lambda _: ("token", 0))
-    with pytest.raises(hf.JobProgramError, match="nodes cannot call oauth_cb"):
+    with pytest.raises(hf.JobProgramError, match="which cannot call oauth_cb"):
         env.job_spec("job")

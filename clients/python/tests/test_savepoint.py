@@ -138,7 +138,7 @@ def test_nothing_is_written_after_the_end(node):
         writer = new.write("op", ValueStateDescriptor("v", int))
         new.commit()
         for late in (lambda: writer.put("a", 1), lambda: new.remove_state("op", "v"), new.commit):
-            with pytest.raises(HoldfastError, match="the savepoint file:///new is complete"):
+            with pytest.raises(HoldfastError, match="the savepoint file:///new is already written"):
                 late()
 
 

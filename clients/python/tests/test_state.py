@@ -134,7 +134,7 @@ def test_wrong_type_names_the_state():
 def test_keys_of_a_stream_have_one_type():
     keys = Keys()
     assert keys.column([1, 2]) == [1, 2]
-    with pytest.raises(TypeError, match="after int comes bool"):
+    with pytest.raises(TypeError, match="earlier keys were int, but this one is bool"):
         keys.column([3, True])
     floats = Keys()
     assert floats.column([1.0, -0.0]) == floats.column([1.0, 0.0])

@@ -142,7 +142,8 @@ public class Queries {
             return event.kind == BID || event.kind == otherKind;
         });
         DataStream<Long> results = switch (query) {
-            case "table", "as-of" -> Engine.tableJoin(env, events, read(env, args[0], args[1] + "-persons", "persons"), query.equals("as-of"));
+            case "table", "as-of" ->
+                    Engine.tableJoin(env, events, read(env, args[0], args[1] + "-persons", "persons"), query.equals("as-of"));
             default -> results(query, events);
         };
         results.filter(number -> {
