@@ -41,7 +41,8 @@ func (m *Machine) applyBegin(index uint64, c *internalv1.BeginCheckpoint) *inter
 	return res
 }
 
-// `begin` starts a checkpoint. Finished subtasks, and absent subtasks that have a stand-in, are acknowledged immediately.
+// `begin` starts a checkpoint. It immediately records acks for finished subtasks, and for subtasks without a process whose earlier
+// state can be reused (see StandIns).
 func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint, directory string) uint64 {
 	absent := m.absentFrom(j, c)
 	id := m.beginPending(j, &holdfastv1.Checkpoint{Trigger: c.Trigger, TriggeredMs: c.TimeMs, Kind: c.Kind, Then: c.Then, SavepointDirectory: directory})
@@ -67,7 +68,7 @@ func (m *Machine) beginPending(j jobState, p *holdfastv1.Checkpoint) uint64 {
 	return p.Id
 }
 
-// mayBegin refuses a checkpoint that nobody could complete.
+// mayBegin returns an error if a checkpoint that began now could not complete.
 func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv1.Error {
 	switch {
 	case j == nil:
@@ -214,8 +215,7 @@ func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *inter
 		m.failTrial(j, false) // otherwise a new version that hangs would never fail its trial
 	}
 	if j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || cut || !CheckpointsEnabled(j) {
-		// A checkpoint that expired because a subtask is lost does not count as failed. Nor does a checkpoint taken for a special
-		// purpose.
+		// A checkpoint does not count as failed if it expired because a subtask is lost, or if it was taken for a special purpose.
 		return &internalv1.CommandResult{}
 	}
 	j.FailedInARow++
@@ -273,8 +273,8 @@ func (m *Machine) dropVersion(j jobState, id uint64) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { m.keyed.DropVersion(st.Id, id) })
 }
 
-// trimHistory forgets the oldest decided checkpoints that are not retained. Savepoints are counted separately: a savepoint may be
-// written many checkpoints later, and the client that waits for it must still be able to read the result.
+// trimHistory forgets the oldest completed or aborted checkpoints that are not retained. Savepoints are counted separately: a
+// savepoint may be written many checkpoints later, and the client that waits for it must still be able to read the result.
 func trimHistory(j jobState) {
 	savepoints := 0
 	for _, c := range j.History {
@@ -330,8 +330,8 @@ func remembered(j jobState, id uint64) *holdfastv1.Checkpoint {
 // CheckpointsEnabled reports whether a job takes periodic checkpoints.
 func CheckpointsEnabled(j jobState) bool { return j.Spec.GetCheckpoint().GetIntervalMs() > 0 }
 
-// atLeastOnce reports whether checkpoints may count records twice. A job without periodic checkpoints takes only savepoints, and
-// those are always exact.
+// atLeastOnce reports whether restoring one of the job's checkpoints may count records twice. A job without periodic checkpoints
+// takes only savepoints, and those are always exact.
 func atLeastOnce(j jobState) bool {
 	return j.Spec.GetCheckpoint().GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE
 }

@@ -39,7 +39,8 @@ func (m *Machine) judgeAck(ref SubtaskRef, command string, token, checkpoint uin
 	return nil
 }
 
-// applyAckPart stores handles that do not fit into an ack, until the ack arrives.
+// applyAckPart stores state handles that were sent ahead of an ack because they do not fit into it. The handles are kept until the
+// ack arrives.
 func (m *Machine) applyAckPart(c *internalv1.AckPart) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if c.CheckpointId == 0 {

@@ -27,8 +27,8 @@ func FileBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 // goldenRatio is a multiplier that mixes the bits of a hash.
 const goldenRatio = 0x9e3779b97f4a7c15
 
-// keeperOf returns the node that keeps a standby copy of a subtask's files, or "" if there is none. Unless noteHost has found such
-// a node, the node is chosen by rendezvous hashing.
+// keeperOf returns a subtask's keeper, the node that keeps a standby copy of the subtask's files, or "" if there is none. It
+// prefers the node that noteHost recorded, and otherwise chooses one by rendezvous hashing.
 func (view *View) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (keeper string) {
 	host := ref.Subtask.AckNodeId
 	if host == "" || !ref.Job.Spec.Checkpoint.GetIncremental() || FileBytes(handles) <= KeeperBytes {
@@ -49,8 +49,9 @@ func (view *View) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (k
 	return keeper
 }
 
-// noteHost records the node on which a subtask acknowledged a checkpoint with the given parts. After the subtask moves, the keeper
-// becomes the node that holds most of its files, excluding the new host. This way no third node has to download the files.
+// noteHost records the node on which a subtask acknowledged a checkpoint. If the subtask has moved, noteHost also chooses a new
+// keeper for the standby copy of its files. It picks the node, other than the new host, that already holds most of the files, so
+// that no third node has to download them.
 func (m *Machine) noteHost(ref SubtaskRef, handles []*holdfastv1.StateHandle) {
 	st := ref.Subtask
 	if st.AckNodeId != st.NodeId && FileBytes(handles) > KeeperBytes {

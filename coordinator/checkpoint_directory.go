@@ -12,7 +12,7 @@ import (
 // A job that continues another one may keep its checkpoints in that job's directory, and so share its files. This file implements
 // rules F6 and F7 of stateserver/backend/LARGE-STATE.md.
 
-// RocksDBBackend is the backend whose files a later generation can adopt.
+// RocksDBBackend is the name of the RocksDB backend. A later generation of a job can adopt this backend's files.
 const RocksDBBackend = "rocksdb"
 
 // directoryID returns the name of a job's directory below its checkpoint directory.
@@ -40,7 +40,8 @@ func sharesFiles(j jobState) bool {
 		j.Spec.Checkpoint.Storage == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 }
 
-// joinDirectory lets the job j use the directory of its restore point, if possible. `from` is the job that j continues.
+// joinDirectory makes j share the checkpoint directory of the job that wrote j's restore point, if possible. `from` is the job that
+// j continues.
 func (m *Machine) joinDirectory(j, from jobState) {
 	origin := m.byID[j.Restore.From.GetJob()]
 	if !m.Has(feature.SharedFiles) || j.Fresh || origin == nil || !sharesFiles(j) || !sharesFiles(origin) || j.Spec.Name != origin.Spec.Name ||
@@ -98,7 +99,8 @@ func (m *Machine) settleShared(j jobState) {
 	}
 }
 
-// settleSharer releases the checkpoints of an ended job that no other job can start from, unless the user retains them.
+// settleSharer releases the checkpoints of an ended job in a shared directory, unless the user retains them. It is called once no
+// other job can start from those checkpoints.
 func (m *Machine) settleSharer(j jobState) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { st.FinishedHandles = nil })
 	if !keepsCheckpoints(j) {
@@ -123,7 +125,8 @@ func (view *View) neededInDirectory(j jobState) map[string]bool {
 	return needed
 }
 
-// inheritedOutput adds to `needed` the unpublished output files that any job took over from the jobs in a shared directory.
+// inheritedOutput adds to `needed` the files of unpublished output that other jobs have inherited from the jobs in j's shared
+// directory.
 func (view *View) inheritedOutput(j jobState, needed map[string]bool) {
 	if j.SharedDirectoryId == "" {
 		return
@@ -140,8 +143,8 @@ func (view *View) inheritedOutput(j jobState, needed map[string]bool) {
 	}
 }
 
-// firstBase returns the shareable files of a job's restore point, as long as the job has no completed checkpoint of its own to use
-// as a base.
+// firstBase returns the base for a job's first incremental checkpoint: the id and the shareable files of the checkpoint that the
+// job restored. It returns nothing if that checkpoint is in another directory.
 func (view *View) firstBase(j jobState) (id uint64, handles []*holdfastv1.StateHandle) {
 	origin := view.byID[originOf(j)]
 	if origin == nil || directoryID(origin) != directoryID(j) {

@@ -13,7 +13,7 @@ import (
 // Limits on the handles of one subtask in one checkpoint.
 const (
 	MaxHandles = 16384
-	// maxHandlesBefore is the limit until the cluster has feature.SharedFiles.
+	// maxHandlesBefore is the maximum number of handles in a cluster that does not have feature.SharedFiles yet.
 	maxHandlesBefore = 4096
 	// MaxInlineBytes is the maximum number of bytes that the handles of a snapshot may hold inline, as in Flink's jobmanager
 	// storage.
@@ -113,8 +113,8 @@ func inlineBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
-// standingInline returns the number of inline bytes that count towards every checkpoint: the final states of subtasks, including
-// the parts received so far.
+// standingInline returns the number of inline bytes in the final states of a job's subtasks, including the parts received so far.
+// These bytes count towards every checkpoint.
 func standingInline(j jobState) (n uint64) {
 	for _, p := range j.AckParts {
 		n += inlineBytes(p.Handles)

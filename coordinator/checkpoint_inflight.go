@@ -61,8 +61,9 @@ func (view *View) goesOnInFlight(j jobState) bool {
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, view.ClusterVersion())) == 0
 }
 
-// InputFor finds the input of an operator that receives the in-flight records of an earlier version. That is the input from the
-// same sender or, failing that, the input at the same position, provided that this input's sender is new.
+// InputFor finds the input of operator `uid` that should receive in-flight records from an earlier version of the job. In that
+// version, the records came from operator `from` on the given input. InputFor prefers an input from the same sender, and otherwise
+// uses the input at the same position. It returns the input's index and sender.
 func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (uint32, string, bool) {
 	at := slices.IndexFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid })
 	if at < 0 {
@@ -132,8 +133,8 @@ func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, v
 	}
 }
 
-// keepFlyingEdges adds to a job the edges for which its restore point contains in-flight records. It must be called before any of
-// the job's subtasks is assigned.
+// keepFlyingEdges splits a job's chains wherever its restore point contains in-flight records, so that an edge exists for those
+// records. It must be called before any of the job's subtasks is assigned.
 func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	from := m.byID[r.GetFrom().GetJob()]
 	if from == nil || r.CheckpointId == 0 {

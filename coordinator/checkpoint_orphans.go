@@ -8,13 +8,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Orphans returns those of the given files in a job's directory that nobody is writing and that no retained checkpoint references.
-// Names are relative to that directory. Any node may delete the returned files, no matter how far its log lags. The minimum file
-// age only protects uploads that are about to fail.
+// Orphans returns the subset of `files` that nobody is writing and that no retained checkpoint references. Names are relative to
+// the job's directory. Any node may delete the returned files, no matter how far its log lags. Waiting for a minimum file age is
+// not needed for safety; it only protects uploads that are about to fail.
 func (view *View) Orphans(jobID string, files []string) []string {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
-		return nil // only the metadata files list what an ended job keeps
+		return nil // for an ended job, only the metadata files list the files to keep
 	}
 	spared := view.sparedFiles(j)
 	var out []string
@@ -90,8 +90,8 @@ func (view *View) OrphansOfEnded(jobID string, files []string, named map[string]
 	return out
 }
 
-// keepsDirectory reports whether a job has ended and retains checkpoints, all of their manifests are written, and no file remains
-// to be written or deleted.
+// keepsDirectory reports whether an ended job's directory has reached its final contents: the job retains checkpoints, all of their
+// manifests are written, and no file remains to be written or deleted.
 func (view *View) keepsDirectory(j jobState) bool {
 	return retainsForUser(j) && !outstanding(j) && !view.directoryInUse(j)
 }

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// `subsume` releases the completed checkpoints that exceed the number to retain, oldest first. A snapshot that the job claimed
-// counts as the oldest.
+// `subsume` releases the completed checkpoints that exceed the number to retain, oldest first. If the job has taken ownership of
+// the snapshot that it restored, that snapshot counts as the oldest.
 func (m *Machine) subsume(j jobState) {
 	retained, most := uint32(0), j.Spec.Checkpoint.NumRetained
 	if allFinished(j) || IsCut(completedCheckpoint(j)) || stands(j) {

@@ -15,7 +15,7 @@ import (
 func StandIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	newest := completedCheckpoint(j)
 	if !feature.StandIns.EnabledAt(version) || !CheckpointsEnabled(j) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RESTARTING || newest == nil ||
-		j.Stopping || j.OnTrial || j.SoughtUid != "" || len(j.AcceptedGaps) > 0 { // these concern all subtasks
+		j.Stopping || j.OnTrial || j.SoughtUid != "" || len(j.AcceptedGaps) > 0 { // these conditions need a checkpoint that includes every subtask
 		return nil
 	}
 	parts := map[uint64]*holdfastv1.SubtaskAck{}

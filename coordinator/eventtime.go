@@ -41,8 +41,8 @@ type RestoredTime struct {
 	PassedWatermark, PassedDataTime int64
 	// Newest holds the highest timestamp of each split, in the order of Assign.splits.
 	Newest []int64
-	// MaxIdleLag is 0 if data time is simply the watermark. Settles is set if event time advances to the newest split's time after
-	// a minute of silence.
+	// MaxIdleLag is how long a silent split holds back data time, or 0 if data time is simply the watermark. Settles is set if
+	// event time advances to the newest split's time after a minute of silence.
 	MaxIdleLag time.Duration
 	Settles    bool
 	// Lists is set for a file source. ListingInterval is 0 unless that source watches for new files.
@@ -101,8 +101,9 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	return out
 }
 
-// restoredTimes returns the earliest restored times among the operators of a chain. If the chain receives the output of timers that
-// were still due, the chain starts from the time that this output had reached.
+// restoredTimes returns the earliest restored watermark and data time among the operators of a chain. `afterTimers` says that the
+// chain is downstream of timers. If some of those timers were still due in the snapshot, the result is the time that their output
+// had reached.
 func restoredTimes(r *internalv1.Restore, chain []string, afterTimers bool) (watermark, data int64) {
 	watermark, data = math.MaxInt64, math.MaxInt64
 	for _, uid := range chain {
@@ -115,7 +116,7 @@ func restoredTimes(r *internalv1.Restore, chain []string, afterTimers bool) (wat
 		if afterTimers && t.Reached != nil {
 			watermark, data = min(watermark, t.Reached.WatermarkMs), min(data, t.Reached.DataTimeMs)
 		}
-		afterTimers = false // for the other operators, those timers are in this chain
+		afterTimers = false // this applies only to the first operator; timers upstream of the others are in this chain
 	}
 	if watermark == math.MaxInt64 {
 		return math.MinInt64, math.MinInt64
@@ -152,9 +153,9 @@ func followsTimers(s *holdfastv1.JobSpec, uid string) bool {
 	return false
 }
 
-// firedThrough returns the highest watermark that a window or a join of a chain had reached in a restored snapshot. That can be
-// ahead of the slowest source's watermark, if the source was idle. A chain that contains both the source and the window or join
-// must not go back in time: its windows would fire again, or wait for timers that have fired (rule T7b).
+// firedThrough returns the highest watermark that any window or join of a chain had reached in the restored snapshot. That
+// watermark can be ahead of the slowest source's if the source was idle. A chain that contains both the source and the window or
+// join must not start from an earlier time. Its windows would fire again, or wait for timers that have already fired (rule T7b).
 func firedThrough(j jobState, chain []string) int64 {
 	through := int64(math.MinInt64)
 	for _, o := range j.Spec.Operators {

@@ -49,8 +49,8 @@ func givenUpThrough(j jobState, times []*internalv1.RestoredTime, o *holdfastv1.
 	return through
 }
 
-// unstampedThrough returns the time up to which a window had emitted results without stamps before its job began. It returns nil if
-// there were no such results.
+// unstampedThrough returns the time up to which a window operator had emitted unstamped results before the job j began. Such
+// results cannot be withdrawn. It returns nil if there were none.
 func unstampedThrough(j jobState, uid string) *int64 {
 	for _, before := range j.Restore.GetClosedWindows() {
 		if before.OperatorUid == uid {
@@ -75,7 +75,8 @@ func NoteUnstamped(r *internalv1.Restore, operators ...*holdfastv1.Operator) {
 	}
 }
 
-// endedThrough returns the latest time for which an operator has fired at the end of a run's input, or nil if no run has ended.
+// endedThrough returns the latest event time for which an operator fired because the input of a run had ended. It returns nil if no
+// run has ended.
 func endedThrough(j jobState, c *holdfastv1.Checkpoint, uid string) *int64 {
 	var times []int64
 	for _, before := range j.Restore.GetClosedWindows() {
@@ -122,12 +123,13 @@ func keepsAtEnd(s *holdfastv1.JobSpec) bool {
 // deadLetterSuffix is the uid suffix of the sinks that clients add for dead letters.
 const deadLetterSuffix = "-dead-letters"
 
-// takersOfWithdrawals returns the operators from which all paths lead through windows, joins and stateless functions to upsert sinks.
+// takersOfWithdrawals returns the operators that can accept withdrawn results. These are the operators from which every path leads
+// to an upsert sink, passing only through windows, joins and stateless functions.
 func takersOfWithdrawals(s *holdfastv1.JobSpec) map[string]bool {
 	takes, consumed, refused := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, o := range slices.Backward(s.Operators) {
 		if o.Sink != nil && strings.HasSuffix(o.Uid, deadLetterSuffix) {
-			continue // the operator does not consume the results of its input
+			continue // a dead-letter sink does not consume the results of its input
 		}
 		passesOn := consumed[o.Uid] && !refused[o.Uid]
 		switch d := o.Definition; {

@@ -82,7 +82,7 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 	if !j.Rescales {
 		// If the program names a savepoint, that savepoint applied only to the first generation.
 		was := m.earlierVersion(cur, spec, c.Release)
-		j.Fresh = c.Fresh && was == nil // the program's environment keeps asking for a fresh start
+		j.Fresh = c.Fresh && was == nil // the program's environment still asks for a fresh start, which applied only to the first run
 		j.StandsIn = was != nil && m.standsIn(cur, was)
 	}
 	m.makeCandidate(index, j, cur, c.TimeMs)
@@ -146,8 +146,8 @@ func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfas
 	return spec, nil
 }
 
-// judgeName answers a submission whose name is already known. The submission either joins the live job, or is refused if the name
-// may not be reused. judgeName returns nil if a new job may take the name.
+// judgeName handles a submission whose job name is already known. It returns a result that either joins the live job or refuses to
+// reuse the name. It returns nil if a new job may take the name.
 func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *internalv1.CommandResult {
 	if old := m.byName[spec.Name]; old != nil {
 		switch {
@@ -252,9 +252,9 @@ func continueJob(j jobState) {
 	j.FailedInARow = 0
 }
 
-// gapOf returns the position at which to resume after an OFFSET_OUT_OF_RANGE failure. If the client reports the kind of gap, the
-// client finds that position itself (protocol 4.8), and the result names no split. Such a client restarts from a checkpoint, so
-// records that are missing from the state may still exist before the position given in the failure.
+// gapOf returns the position at which to resume after an OFFSET_OUT_OF_RANGE failure. If the failure names the kind of gap, gapOf
+// returns an empty position, and the client finds the position itself (protocol 4.8). The position in the failure could skip too
+// much: such a client restarts from a checkpoint, and may need earlier records that still exist.
 func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	switch {
 	case e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE:
@@ -270,7 +270,8 @@ func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	return &holdfastv1.Position{Topic: e.Metadata["topic"], Partition: uint32(part), NextOffset: first, LeaderEpoch: -1}
 }
 
-// `suspend` stops a job and keeps its checkpoints. `keep`, if set, is a subtask whose attempt must continue to receive its refusal.
+// `suspend` stops a job and keeps its checkpoints. It fences the attempts of all unfinished subtasks except `keep`, which may be
+// nil. That subtask is marked as failed instead, so that its attempt continues to receive the error that refused it.
 func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *holdfastv1.Error) {
 	m.abortPending(j, reason, 0)
 	done := FinishedForGood(j)
@@ -319,7 +320,8 @@ func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, 
 	m.handsOver = append(m.handsOver, j)
 }
 
-// settleReplaced releases the job that j has replaced. That job was kept for a rollback, even if j did not start from it.
+// settleReplaced releases the state of the job that j has replaced. That state was kept for a rollback, even if j did not start
+// from it.
 func (m *Machine) settleReplaced(j jobState) {
 	before := m.byID[j.ReplacesJobId]
 	if before == nil || before.ReplacedByJobId != j.JobId || !m.Has(feature.SharedFiles) {

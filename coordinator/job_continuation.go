@@ -52,9 +52,9 @@ func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	return r, nil
 }
 
-// ToContinue returns the snapshots that a job must be compatible with in order to continue an ended job. The result contains a
-// checkpoint of the ended job (0 means the newest) or, if there is none, the ended job's specification. It also contains the
-// checkpoint that the ended job itself started from.
+// ToContinue returns the snapshots that a new job must be compatible with in order to continue the given job. Normally that is just
+// the given checkpoint (0 means the newest). If the job has no checkpoint, the result describes the job's specification, followed
+// by the checkpoint that the job itself started from, if any.
 func (view *View) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *holdfastv1.Error) {
 	j := view.byID[jobID]
 	if j == nil {

@@ -92,8 +92,9 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 	return nil
 }
 
-// `follow` assigns a generation number to the new job j. It uses the number after that of the last ended job, or the same number if
-// the version is unchanged. The earlier generations are used to recognize outdated processes.
+// `follow` assigns a generation number to the new job j, which follows the ended job `last`. The number stays the same if the
+// version is unchanged, and increases by one otherwise. It also links j to the earlier generations, which are used to recognize
+// outdated processes.
 func (m *Machine) follow(j, last jobState) {
 	switch {
 	case last == nil:
@@ -104,8 +105,8 @@ func (m *Machine) follow(j, last jobState) {
 	}
 }
 
-// stoodBy reports whether a submission comes from an earlier version of a job that the user has ended. Such a process must not
-// revive the job either.
+// stoodBy reports whether a submission comes from a standby process: the user has ended the job, and the submission belongs to one
+// of the job's earlier generations. Such a process must not revive the job.
 func (view *View) stoodBy(c *internalv1.SubmitJob, last jobState) bool {
 	if last == nil || last.Status != holdfastv1.JobStatus_JOB_STATUS_CANCELED && !stops(completedCheckpoint(last)) {
 		return false
@@ -117,8 +118,9 @@ func locked(j jobState, why string) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_LOCKED, why, "job_id", j.JobId, "generation", fmt.Sprint(GenerationOf(j)))
 }
 
-// rankOf returns the rank of a version: the number of its newest generation, ignoring generations that only stood in for a newer
-// version. The job belongs to the highest-ranked version that has processes.
+// rankOf returns the rank of the version that the job `of` runs. The rank is the number of that version's newest generation,
+// ignoring generations that ran only as a substitute for a newer version. The highest-ranked version that has processes gets to run
+// the job.
 func (m *Machine) rankOf(cur, of jobState) uint32 {
 	rank := uint32(0)
 	for _, x := range m.generationsOf(cur) {
@@ -129,7 +131,8 @@ func (m *Machine) rankOf(cur, of jobState) uint32 {
 	return rank
 }
 
-// standsIn reports whether a version only stands in for a higher-ranked one whose processes are gone.
+// standsIn reports whether the job has a version with a higher rank than the version of `was`. If so, `was` can run only as a
+// substitute while the processes of that version are gone.
 func (m *Machine) standsIn(cur, was jobState) bool {
 	rank := m.rankOf(cur, was)
 	return slices.ContainsFunc(m.generationsOf(cur), func(x jobState) bool { return m.rankOf(cur, x) > rank })
@@ -282,7 +285,7 @@ func (m *Machine) applyLockJob(index uint64, c *internalv1.LockJob) *internalv1.
 	if e != nil {
 		return refusal(e)
 	}
-	if next := m.CandidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // the program may name the version that it replaces, and submit again
+	if next := m.CandidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // the candidate's program may submit again, naming the version that it replaces
 		m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, locked(j, fmt.Sprintf("job %q was locked while this version waited for its turn", j.Spec.Name)), c.TimeMs)
 	}
 	j.Locked = !c.Unlock

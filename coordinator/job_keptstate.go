@@ -102,8 +102,8 @@ func ranOut(j jobState) bool {
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FINISHED && !stops(completedCheckpoint(j))
 }
 
-// worthOfState ranks kept states by how much they are needed. An earlier generation's state lives on in its successor, whereas the
-// next run of a program depends on the state of the last run.
+// worthOfState ranks an ended job's kept state by importance; a higher number is more important. The state of a replaced generation
+// ranks lowest, because its successor carries that state on. The state that a program's next run depends on ranks highest.
 func (m *Machine) worthOfState(j jobState) int {
 	switch {
 	case j.ReplacedByJobId != "":

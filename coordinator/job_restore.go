@@ -82,7 +82,7 @@ func subsumeRestored(j jobState) {
 
 // beginRestore chooses the state that a new attempt starts from. With checkpoints, that is the newest completed checkpoint, or the
 // job's restore point if there is none yet. Without checkpoints, attempts start from the restore point until one of them has loaded
-// that point. Later attempts use the current state, and the positions of a savepoint if the job is paused at one.
+// it. Later attempts use the current state. If the job is paused at a savepoint, they also use the savepoint's positions.
 func (m *Machine) beginRestore(index uint64, ref SubtaskRef) {
 	st, j := ref.Subtask, ref.Job
 	st.LoadedChunks = 0
@@ -139,7 +139,7 @@ func (m *Machine) applyLoad(index uint64, c *internalv1.LoadState) *internalv1.C
 	return m.answer(st, nil)
 }
 
-// Restoring reports whether a subtask has an attempt whose state is not open yet.
+// Restoring reports whether a subtask has an attempt that is still loading its state.
 func Restoring(st subtaskState) bool {
 	return st.Loading && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 }

@@ -13,8 +13,8 @@ import (
 // one, never with only one of them. Because a supervisor may restart a program blindly, a plain start never revives a job that the
 // user has ended, and never starts empty where there used to be state. See the table in docs/operations.md.
 
-// judgeEnded refuses a submission under the name of an ended job, or returns nil if a new job may start. j is nil if only the name
-// is remembered.
+// judgeEnded refuses a submission that reuses the name of an ended job, or returns nil if a new job may start. j is the ended job,
+// or nil if only its name is remembered.
 func (view *View) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j jobState) *internalv1.CommandResult {
 	if c.StandsBy { // otherwise a standby process would revive the job when it ends
 		return &internalv1.CommandResult{JobId: n.JobId, Joined: true}
@@ -54,7 +54,7 @@ func isNewer(c *internalv1.SubmitJob, last jobState) bool {
 	return c.Release != "" && last.Release != "" && c.Release != last.Release
 }
 
-// savedIn names the savepoint that a job was stopped with.
+// savedIn names the savepoint with which a job was stopped.
 func savedIn(j jobState) string {
 	if j == nil || !stops(completedCheckpoint(j)) || completedCheckpoint(j).SavepointPath == "" {
 		return ""
@@ -80,8 +80,9 @@ func (view *View) lastOf(name string) jobState {
 	return nil
 }
 
-// continuesLast reports whether a submission without an explicit starting point continues the last job with the same name. A
-// savepoint that the program has named since its first run is ignored, because it is merely left over in the program's environment.
+// continuesLast reports whether a submission without an explicit starting point continues the last job with the same name. If the
+// submission names the same savepoint as the program's first run, that savepoint does not count as a starting point. It is merely
+// left over in the program's environment.
 func (view *View) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	path := c.Restore.GetFrom().GetPath()
 	named := path != "" && (c.SubmissionId != "" || path != last.GetNamedSavepoint()) || c.Restore.GetFrom().GetJob() != ""
@@ -98,8 +99,9 @@ func (view *View) WouldContinue(c *internalv1.SubmitJob) string {
 	return last.JobId
 }
 
-// withoutGroups reports whether a new job starts without the state of the previous job of that name, by choice or because that
-// state is gone. The offsets committed to the job's consumer group then do not match the job's state.
+// withoutGroups reports whether a new job must ignore its consumer group's offsets. That is the case if the job starts without the
+// state of the previous job of that name, by choice or because that state is gone. The committed offsets would not match the new
+// job's state.
 func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, last jobState) bool {
 	n := m.endedNames.byName[spec.Name]
 	before := last != nil && (last.WithoutGroups || !leftNothing(last)) || n != nil && !n.LeftNothing

@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// A candidate takes over in the same log entry that ends the previous generation. That entry either completes the previous
-// generation's final checkpoint (the cut), ends the generation for another reason, or is a TakeOver command. A leader therefore
-// cannot die between the two steps, and one of the two generations is always assignable.
+// A candidate takes over in the same log entry that ends the previous generation. That entry completes the previous generation's
+// final checkpoint (the cut), ends the generation for another reason, or is a TakeOver command. A leader therefore cannot die
+// between the end and the take-over, and one of the two generations is always assignable.
 
-// IsCut reports whether a checkpoint is the cut at which a candidate takes over.
+// IsCut reports whether c is a cut: the final checkpoint of a generation, from which a candidate takes over.
 func IsCut(c *holdfastv1.Checkpoint) bool {
 	return c.GetTrigger() == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER
 }
@@ -91,8 +91,8 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	return nil
 }
 
-// cutOnly reports whether a job can be taken over only at a cut. Without checkpoints, the job's state exists only on its state
-// hosts.
+// cutOnly reports whether a job can be taken over only at a final checkpoint (a cut). That is so if the job has no periodic
+// checkpoints and its state exists only on its state hosts.
 func cutOnly(j jobState) bool {
 	return HasHome(j) && everAssigned(j) && !Ended(j.Status) && !standsStill(j)
 }
@@ -114,8 +114,8 @@ func stoppedAt(j jobState, timeMs int64) int64 {
 	return j.Exceptions[len(j.Exceptions)-1].TimeMs
 }
 
-// `then` returns the restore point that the old job started from, for a rollback. The output that the old job has completed since
-// is still published, although the corresponding input will be processed again.
+// `then` returns the restore point for a rollback: the one that the job `old` started from, plus the sinks in `newest`. Output that
+// `old` has completed since its start is therefore still published, although the corresponding input will be processed again.
 func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	r := proto.CloneOf(tookOver(old))
 	if r == nil {
@@ -140,7 +140,7 @@ func (m *Machine) saveAsItIs(j jobState, timeMs int64) {
 	})
 }
 
-// standsStill reports whether nothing was processed after the newest cut of a job without checkpoints.
+// standsStill reports whether a job without periodic checkpoints has processed nothing since its newest cut.
 func standsStill(j jobState) bool {
 	still := j.LatestCompleted != 0
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { still = still && st.StandsAt == j.LatestCompleted })

@@ -10,7 +10,8 @@ import (
 // The trial of a new version has two parts. The first lasts until a checkpoint shows progress (OnTrial), and the second until each
 // window has emitted a result (AwaitsResults).
 
-// trialFailures is how many times a new version may fail in one part of its trial, if the previous version stands by.
+// trialFailures is the number of failures in one part of the trial after which a new version gives way to the previous version,
+// provided that the previous version stands by.
 const trialFailures = 3
 
 // provedBad reports whether an earlier generation never became active, or failed its trial.
@@ -29,8 +30,8 @@ func FailsTrial(j jobState) bool {
 	return (j.OnTrial || j.AwaitsResults) && !Ended(j.Status) && (j.TrialFailures >= trialFailures || suspended)
 }
 
-// endTrial ends the parts of a trial that a completed checkpoint shows to be passed. Reading an empty topic does not pass any part.
-// endTrial also cancels a candidate that was created because such a part had failed.
+// endTrial ends each part of a trial that the completed checkpoint c proves to be passed. Reading an empty topic does not pass any
+// part. If failures in that part had already created a rollback candidate, endTrial cancels the candidate.
 func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 	moved, emitted := j.OnTrial && hasMoved(j, c), j.AwaitsResults && hasResults(j, c)
 	j.OnTrial, j.AwaitsResults = j.OnTrial && !moved, j.AwaitsResults && !emitted

@@ -12,15 +12,16 @@ import (
 const (
 	// MaxRequests is how many results of admin calls are kept.
 	MaxRequests = 1024
-	// MaxEndedJobs is how many ended jobs are kept for display. Up to as many additional jobs are kept while their files wait to be
+	// MaxEndedJobs is how many ended jobs are kept for display. Up to the same number again are kept while their files wait to be
 	// written or deleted.
 	MaxEndedJobs = 256
-	// MaxEndedNames is how many names of other ended jobs are kept in order to answer with JOB_TERMINATED. Each name takes about
-	// 100 bytes.
+	// MaxEndedNames is how many names of ended jobs are kept after the jobs' records are gone, so that the cluster can still answer
+	// with JOB_TERMINATED. Each name takes about 100 bytes.
 	MaxEndedNames = 1 << 16
 	// MaxSavepoints is how many savepoints of a job may wait to be written.
 	MaxSavepoints = 8
-	// MaxDeletions is how many files of a job may wait for deletion. Any more are left to the search for orphans.
+	// MaxDeletions is how many files of a job may be listed for deletion. Further files are not listed; the search for orphaned
+	// files deletes them later.
 	MaxDeletions = 1 << 16
 	// MaxHistory is how many completed or aborted checkpoints of a job are kept in addition to the retained ones (Flink's
 	// web.checkpoints.history).
@@ -54,7 +55,7 @@ type KeyedState interface {
 // Space describes the keyed state of one subtask.
 type Space struct {
 	KeyGroupStart, KeyGroupEnd, KeyGroups uint32
-	// ByPartition is set if each section names its key group.
+	// ByPartition is set if the key groups are source partitions. Each flush section then names its key group.
 	ByPartition bool
 	States      []SpaceState
 }
@@ -86,8 +87,8 @@ type SubtaskRef struct {
 type Machine struct {
 	*View
 
-	// handsOver lists the jobs that ended or reached their cut in the current log entry. A candidate may take over from them, or
-	// they continue from the cut. It is empty between entries.
+	// handsOver lists the jobs that ended or completed a final checkpoint (a cut) in the current log entry. At the end of the
+	// entry, either a candidate takes over from each job, or the job resumes from its cut. The list is empty between entries.
 	handsOver []jobState
 	// `drained` lists the jobs for which the current log entry completed a checkpoint that ends attempts.
 	drained []jobState

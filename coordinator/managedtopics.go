@@ -10,10 +10,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A managed topic connects two parts of a job, and is useful only to a job that continues that job. The topic is therefore deleted
-// together with the job's last state, unless a savepoint may exist: the user owns savepoints, and the cluster does not know when
-// they are deleted. Nodes delete only topics that they write to, because they have no access to others. They also delete only
-// topics that the job created, as proved by the recorded topic id, because a name may be wrong or may have been reused.
+// A managed topic connects two parts of a job, and is useful only to that job and to jobs that continue it. The topic is therefore
+// deleted together with the job's last state. It is kept if a savepoint may exist, because the cluster does not know when the user
+// deletes a savepoint. Nodes delete only topics that they write to, because they have no access to others. They also check the
+// recorded topic id to make sure that the job created the topic, because a name may be wrong or may have been reused.
 
 // maxTopicIDs is how many ids a job remembers for one topic name. Several Kafka clusters may each have a topic of that name.
 const maxTopicIDs = 4
@@ -100,8 +100,9 @@ func (m *Machine) keepTopics(j jobState) {
 	}
 }
 
-// continueTopics records whether a savepoint may need the managed topics of a job that continues another. For topics that the
-// earlier job did not mark as managed, this is unknown.
+// continueTopics passes the managed topics of the job `from` on to j, which continues that job. It also records whether a savepoint
+// may still need those topics. If `from` wrote to one of the topics without marking it as managed, continueTopics assumes that such
+// a savepoint exists.
 func (m *Machine) continueTopics(j, from jobState) {
 	m.noteCreated(j, from.CreatedTopics)
 	j.SavepointMade = m.Has(feature.ManagedTopics) && (from.SavepointMade || slices.ContainsFunc(from.Spec.Operators, func(o *holdfastv1.Operator) bool {

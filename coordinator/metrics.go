@@ -15,7 +15,7 @@ import (
 const (
 	// reasonDuplicate marks a frame whose sequence number was already applied.
 	reasonDuplicate = "DUPLICATE"
-	// reasonDecided marks an ack of a checkpoint that is not pending.
+	// reasonDecided marks an ack of a checkpoint that is no longer pending.
 	reasonDecided = "CHECKPOINT_DECIDED"
 	// reasonSecondAck marks a subtask's second ack of the same checkpoint.
 	reasonSecondAck = "SECOND_ACK"

@@ -142,8 +142,8 @@ func checkUnion(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.E
 	if union == nil {
 		return nil
 	}
-	// Add up the other subtasks' sizes in the pending checkpoint, and in later checkpoints. The two differ for a subtask that
-	// finished after it acked.
+	// Add up the sizes of the other subtasks' operator state twice: as acked in the pending checkpoint, and as the final states
+	// that later checkpoints will contain. The two differ for a subtask that finished after it acked.
 	acked, ended := uint64(0), uint64(0)
 	for _, a := range ref.Job.Pending.GetAcks() {
 		if isAckOf(ref.Vertex, a) && a.SubtaskId != ref.Subtask.Id {

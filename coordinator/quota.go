@@ -97,8 +97,8 @@ func (m *Machine) applySetQuota(c *internalv1.SetQuota) *internalv1.CommandResul
 	return res
 }
 
-// grantWhatIsInUse keeps the default quotas from suspending jobs that ran before quotas existed, by allowing those jobs twice their
-// current size.
+// grantWhatIsInUse keeps the default quotas from suspending jobs that ran before quotas existed. It raises the log quota of each
+// job, and of the cluster, to at least twice the current usage.
 func (m *Machine) grantWhatIsInUse() {
 	grant := func(subject string, used uint64) {
 		if 2*used > m.QuotaLimit(subject, logBytes) {

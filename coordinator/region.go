@@ -30,7 +30,7 @@ func ForRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
 }
 
 // FinishedForGood returns a function that reports whether a subtask of the job has finished and will not be assigned again. A
-// subtask in a region counts only once the whole region has finished.
+// subtask in a region counts as finished only once the whole region has finished.
 func FinishedForGood(j jobState) func(vertexState, subtaskState) bool {
 	goesOn := map[uint32]bool{}
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
@@ -101,9 +101,9 @@ func (m *Machine) applyLoseOfRegion(index uint64, ref SubtaskRef, c *internalv1.
 	return m.answer(ref.Subtask, nil)
 }
 
-// countEnds counts the attempts that ended because their processes died. A process may have been handling several records, only one
-// of which killed it. At most one record is blamed for each death, preferably one that arrived on an edge, since sources run ahead
-// of their downstream subtasks.
+// countEnds calls countEnd for the attempts that ended because their processes died. A process may have been handling several
+// records, only one of which killed it, so at most one record is blamed for each death. Records that arrived on an edge are
+// preferred, since sources run ahead of their downstream subtasks.
 func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs int64) (SubtaskRef, *holdfastv1.Error) {
 	behindEdges := m.Has(feature.FatalAfterEdges)
 	if behindEdges {

@@ -106,8 +106,8 @@ func (m *Machine) saveNewest(index uint64, j jobState, c *internalv1.BeginCheckp
 	return &internalv1.CommandResult{CheckpointId: chk.Id}
 }
 
-// saveRestored answers with the savepoint that the job started from, because the job has no other state yet. The user owns that
-// savepoint from now on, even if the job had claimed it.
+// saveRestored answers a savepoint request for a job that has no state of its own yet, by returning the savepoint that the job
+// started from. The user owns that savepoint from now on, even if the job had claimed it.
 func (m *Machine) saveRestored(index uint64, j jobState, c *internalv1.BeginCheckpoint, directory string) *internalv1.CommandResult {
 	chk := &holdfastv1.Checkpoint{
 		Id: j.NextCheckpointId, Status: holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED, Kind: c.Kind, Then: c.Then, Trigger: c.Trigger,
@@ -175,7 +175,8 @@ func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfas
 // A job without periodic checkpoints takes a checkpoint only for a savepoint. That checkpoint captures the current state and the
 // source positions, which only the processes know. It is kept until the savepoint is written, and no attempt restores its state.
 
-// filesThreshold is the maximum size of state that hosts keep in the log for a savepoint of a job without periodic checkpoints.
+// filesThreshold is the inline threshold for a savepoint of a job without periodic checkpoints. Hosts put state up to this size
+// into the log, and write larger state to files.
 const filesThreshold = 20 << 10
 
 // cutsWithout reports whether a command may begin a checkpoint of a job that has periodic checkpoints disabled.
@@ -184,7 +185,8 @@ func (m *Machine) cutsWithout(c *internalv1.BeginCheckpoint) bool {
 		(c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || c.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE)
 }
 
-// standAt records that a job has processed nothing after a cut, so that its next attempts read from there if the job continues.
+// standAt records that a job without periodic checkpoints has paused at its final checkpoint c. If the job continues, its next
+// attempts read from the positions in c.
 func standAt(j jobState, c *holdfastv1.Checkpoint) {
 	if CheckpointsEnabled(j) || !stops(c) {
 		return

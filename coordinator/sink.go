@@ -115,9 +115,9 @@ func newestHash(s sinkState) []byte {
 	return s.PublishedSequenceSha256
 }
 
-// Publishes reports whether a sink needs a publisher. The sink of a running job always does, at least to write its first marker.
-// The sink of an ended job needs one only while output remains. A taken-over sink needs one for as long as its record exists. A
-// sink that waits for other sinks gets no publisher yet, because its marker may be ahead of the units that it would be given.
+// Publishes reports whether a sink needs a publisher. A running job's own sink always does, at least to write its first marker. An
+// ended job's own sink does only while output remains. A sink taken over from another job does for as long as its record exists,
+// but not until the sinks before it have finished, because its marker may be ahead of the units that it would be given.
 func Publishes(j jobState, s sinkState) bool {
 	if IsTakenOver(s) {
 		return handedOut(j, s)

@@ -14,7 +14,7 @@ const (
 	databaseURL      = "url"
 )
 
-// Gathered reports whether a sink has one id for all of its subtasks (rule K1).
+// Gathered reports whether all subtasks of a sink share one sink id, so that their output is published together (rule K1).
 func Gathered(k *holdfastv1.SinkSpec) bool { return traits.OfSink(k).GetGathered() }
 
 // `publishable` reports whether the cluster version allows the nodes to publish a sink.

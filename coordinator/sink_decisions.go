@@ -72,7 +72,8 @@ func (m *Machine) applyDiscardOutput(index uint64, c *internalv1.DiscardOutput) 
 	return m.decided(index, key, j, s)
 }
 
-// `decided` records a user's decision about a sink, and lets a new publisher start based on that decision.
+// `decided` finishes applying a user's decision about a sink. It clears the sink's problem, issues a new publisher token, and
+// stores the result for retries of the request.
 func (m *Machine) decided(index uint64, key string, j jobState, s sinkState) *internalv1.CommandResult {
 	s.Problem, s.Token = nil, index
 	m.settleSinks(j)

@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxOutputInline limits a job's output in the log: the output acked for the pending checkpoint, plus the units that wait to be
-// published.
+// maxOutputInline is the maximum number of output bytes that a job may keep in the log. It covers the output acked for the pending
+// checkpoint, plus the units that wait to be published.
 const maxOutputInline = 64 << 20
 
 // applyAckOutput records all or part of the output that a subtask emitted before the barrier of the pending checkpoint. Only the

@@ -48,8 +48,8 @@ func EntryOf(entries []*holdfastv1.OutputUnit, checkpoint uint64) int {
 	})
 }
 
-// packable returns the entries of a sink that may be packed. A snapshot must be able to name exactly the output up to its
-// checkpoint, so the entries end at the oldest retained checkpoint.
+// packable returns the entries of a sink that may be packed: those up to the oldest retained checkpoint. Later entries stay
+// separate, because a snapshot must be able to list exactly the output up to its own checkpoint.
 func (view *View) packable(j jobState, s sinkState) []*holdfastv1.OutputUnit {
 	if !view.Has(feature.Packs) || IsTakenOver(s) || Ended(j.Status) || j.Spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		return nil

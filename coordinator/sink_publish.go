@@ -25,7 +25,7 @@ func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublis
 			continue
 		}
 		s.NodeId, s.Incarnation, s.Token = t.NodeId, t.Incarnation, index
-		if !Gathered(sinkSpec(j, s)) || s.Problem.GetMetadata()[missingTopic] == "" { // a corrected program may be submitted before the publisher's first try
+		if !Gathered(sinkSpec(j, s)) || s.Problem.GetMetadata()[missingTopic] == "" { // keep a missing-topic problem, because a corrected program may be submitted before the new publisher's first try
 			s.Problem = nil
 		}
 		s.MaxBacklogBytes = cmp.Or(c.MaxBacklogBytes, s.MaxBacklogBytes)
@@ -83,8 +83,9 @@ func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandR
 	return &internalv1.CommandResult{FencingToken: s.Token}
 }
 
-// `published` records that a sink's output has been published up to a given unit. The position never decreases, and must refer to
-// an existing unit. If another job continues the sink, the position may also be any checkpoint after the border.
+// `published` records that a sink's output has been published up to the unit given in c. The position never decreases, and must
+// refer to an existing unit. For a taken-over sink, it may also be any checkpoint from the sink's border (its last checkpoint)
+// onwards, because another job may continue the sink.
 func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (e *holdfastv1.Error, changed bool) {
 	n := c.GetPublished()
 	known := IsTakenOver(s) && n >= s.Border || EntryOf(s.Units, n) >= 0
@@ -141,9 +142,9 @@ func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed 
 	return nil, true
 }
 
-// dropTakenOver removes a taken-over sink from the job's record. `decided` is set if, because of a user's decision, the marker at
-// the original target does not show that the sink is finished. The job that created the sink then records that the sink is
-// finished.
+// dropTakenOver removes a taken-over sink from the job's record. `decided` is set if the user redirected the sink or discarded its
+// output. In that case the marker at the original target does not show that the sink is finished, so dropTakenOver records this
+// fact in the job that created the sink.
 func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 	j.Sinks = slices.DeleteFunc(slices.Clone(j.Sinks), func(x sinkState) bool { return x == s })
 	if from := m.byID[lineage(s.Id)]; from != nil && s.Close && decided {

@@ -209,8 +209,9 @@ func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfas
 	return s
 }
 
-// openedUnknown reports whether a sink may have been opened in another cluster without this cluster's knowledge. That is so if the
-// sink has no records here, or if one record marks this as unknown and no other record settles it.
+// openedUnknown reports whether another cluster may have opened a sink without this cluster's knowledge. `same` lists this
+// cluster's records of the sink. The result is true if there are no records, or if one record has OpenedUnknown set and no record
+// shows for certain that the sink was opened.
 func openedUnknown(same []sinkState) bool {
 	unknown := len(same) == 0
 	for _, was := range same {
@@ -247,8 +248,8 @@ func withoutSinks(r *internalv1.Restore) *internalv1.Restore {
 	return out
 }
 
-// closesTakenOver reports whether a sink must be closed once it is published up to the border, because the job that created it has
-// ended (rule E15).
+// closesTakenOver reports whether a taken-over sink must be closed once the snapshot's output is published. That is the case if the
+// job that created the sink has ended (rule E15).
 func closesTakenOver(r *internalv1.Restore, x *holdfastv1.SinkSnapshot) bool {
 	if inherited(r, x) {
 		return x.Close

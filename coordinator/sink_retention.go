@@ -8,9 +8,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// releaseUnits releases units of a sink. Inline content is dropped immediately, because manifests hold their own copy. A file is
-// kept while any retained checkpoint's manifest may name it, that is, any checkpoint completed between the unit's creation and now
-// (rule E12). The files of a taken-over sink belong to another job.
+// releaseUnits frees the storage of a sink's units. Inline content is dropped immediately, because manifests hold their own copy. A
+// unit's file is kept while a retained checkpoint's manifest may name it, which is possible for any checkpoint that completed since
+// the unit was created (rule E12). The files of a taken-over sink belong to another job, and are left alone.
 func (m *Machine) releaseUnits(j jobState, s sinkState, units []*holdfastv1.OutputUnit) {
 	if IsTakenOver(s) {
 		return

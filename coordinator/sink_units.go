@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// emptyBehind is the number of waiting units in a sink at which empty units start to be skipped, so that empty units do not use up
-// MaxUnits. Skipping is safe because each unit names its predecessor.
+// emptyBehind is the backlog, in units, at which a sink stops getting empty units, so that they do not use up MaxUnits. Skipping a
+// unit is safe because each unit names its predecessor.
 const emptyBehind = 64
 
 // makeUnits creates one unit of output for each sink from a completed checkpoint. Only such units can be published (rule E6).

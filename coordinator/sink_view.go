@@ -36,8 +36,8 @@ type OutputBounds struct {
 	// Full is set if the job's output in the log has reached half of its limit. Output then goes into files if possible; otherwise
 	// the host makes its clients wait.
 	Full bool
-	// Rolls is set if output waits for a file sink to roll. The output then goes into files, because each manifest would otherwise
-	// copy it.
+	// Rolls is set if the output must wait until a file sink starts its next file. Such output is stored in files, because each
+	// manifest would otherwise hold a copy of it.
 	Rolls bool
 }
 

@@ -12,15 +12,16 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// The readings of a job record the offsets at which the job began to read its Kafka topics again. They belong to its state: a
-// restore keeps them, and a fresh start drops them. cmd/internal/deadletters/DESIGN.md describes the rule that depends on them.
+// A job's readings record the offsets at which the job began to read its Kafka topics, initially and after each rewind. They are
+// part of the job's state: a restore keeps them, and a fresh start drops them. cmd/internal/deadletters/DESIGN.md describes the
+// rule that depends on them.
 const (
 	// maxReadings and maxReadingBytes limit the number and the total size of a job's readings. Beyond these limits, the two oldest
 	// readings are merged.
 	maxReadings, maxReadingBytes = 16, 128 << 10
 	// maxReadingPartitions is the maximum number of offsets that a reading stores for one topic.
 	maxReadingPartitions = 1 << 14
-	// notMoved is the offset of a partition that continues as before.
+	// notMoved stands in a reading for the offset of a partition whose position did not change.
 	notMoved = -1
 )
 
@@ -64,8 +65,9 @@ func newestReading(j jobState) *holdfastv1.Reading {
 	return j.Readings[len(j.Readings)-1]
 }
 
-// noteStarts adds the initial splits of a source to the job's own reading. If the splits came later, or the job has no reading of
-// its own, noteStarts instead extends the newest reading, and only with topics that no reading mentions.
+// noteStarts records the start offsets of a source's splits in the job's readings. `first` is set for the source's initial splits,
+// which go into the reading that the job itself began. Later splits, and the splits of a job that began no reading, go into the
+// newest reading, but only for topics that no reading mentions yet.
 func noteStarts(j jobState, v vertexState, first bool) {
 	if len(j.Readings) == 0 || !traits.OfSource(sourceOf(j, v)).GetReadsTopics() {
 		return
@@ -128,7 +130,7 @@ func startIn(r *holdfastv1.Reading, topic string) *holdfastv1.ReadingStart {
 	return nil
 }
 
-// includeStart extends a reading so that it also covers the records from the start `other` onwards.
+// includeStart extends the reading r so that it also covers the records from the offsets in `other` onwards.
 func includeStart(r *holdfastv1.Reading, other *holdfastv1.ReadingStart) {
 	start := startIn(r, other.Topic)
 	if start == nil {
@@ -143,7 +145,8 @@ func includeStart(r *holdfastv1.Reading, other *holdfastv1.ReadingStart) {
 	}
 }
 
-// boundReadings merges old readings. Dead letters of the older reading then count as read again, which is the safe choice.
+// boundReadings merges a job's oldest readings until the readings are within their limits. After a merge, the dead letters of the
+// older reading count as read again, which is the safe choice.
 func boundReadings(j jobState) {
 	for len(j.Readings) > maxReadings || len(j.Readings) > 1 && proto.Size(&holdfastv1.Assign{Readings: j.Readings}) > maxReadingBytes {
 		for _, start := range j.Readings[0].Starts {

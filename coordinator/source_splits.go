@@ -243,8 +243,8 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 	return refusal(e)
 }
 
-// partitioningOf returns the partitioning problem that suspended a job, or "". Current clients may report such a problem to a
-// cluster of an earlier version, whose other nodes do not recognize the problem.
+// partitioningOf returns the partitioning problem that suspended a job, or "". Without feature.PartitionChecks it always returns
+// "": a current client may report such a problem, but older nodes would not recognize it.
 func (m *Machine) partitioningOf(j jobState) string {
 	if !m.Has(feature.PartitionChecks) {
 		return ""

@@ -231,7 +231,8 @@ func (m *Machine) assignOne(index uint64, ref SubtaskRef, t *internalv1.AssignTa
 	return nil
 }
 
-// countRestarts counts the subtasks that had an attempt before. A whole region counts once, and a planned move does not count.
+// countRestarts adds a restart to the job's count for each assigned subtask that had an earlier attempt. A whole region counts
+// once, and a planned move does not count.
 func countRestarts(m *Machine, j jobState, targets []*internalv1.AssignTarget) {
 	counted := map[uint32]bool{}
 	for _, t := range targets {
@@ -256,8 +257,8 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 		return m.answer(st, fenced(st))
 	}
 	if other, ok := m.bySession[c.SessionId]; ok && other != st.Id || !Resumable(ref) && c.SessionId != st.SessionId {
-		// State on a host, and output that is not yet part of a checkpoint, are tied to the attempt or its home. Another stream
-		// needs an Assign.
+		// This attempt cannot move to another stream, because its state is on a host or it has output that no checkpoint contains
+		// yet. Another stream needs an Assign.
 		return m.answer(st, fenced(st))
 	}
 	if c.SessionId != st.SessionId {

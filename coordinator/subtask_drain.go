@@ -12,7 +12,8 @@ import (
 // at the barrier, and the entry that completes the checkpoint ends them. The next attempt therefore processes no record twice. This
 // needs cluster version 7. From version 8, subtasks that the driver moves to another node or process leave in the same way.
 
-// LeavesAtCheckpoint reports whether a stopping node should keep running a subtask's attempt until the next checkpoint.
+// LeavesAtCheckpoint reports whether a node that is shutting down should keep running a subtask's attempt until the next
+// checkpoint.
 func (view *View) LeavesAtCheckpoint(ref SubtaskRef) bool {
 	j := ref.Job
 	return view.Has(feature.Draining) && CheckpointsEnabled(j) && !Resumable(ref) && !OutputBacklog(j) &&

@@ -15,12 +15,13 @@ import (
 // each record before they process it (docs/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6, the mechanism
 // also covers records from other subtasks, which are identified by the source record that they derive from.
 const (
-	// silentEnds is how many attempts may end without an explanation before the next one reports its records.
+	// silentEnds is the number of attempts that must end without an explanation before the next attempt reports each record that it
+	// processes.
 	silentEnds = 2
 	// culpritEnds is how many attempts must end on the same record before that record is blamed.
 	culpritEnds = 3
-	// outageMs is how long a record is retried if the program itself reports the failure, since the cause may be an outage of a
-	// service that the program needs.
+	// outageMs is how long a record is retried before it is blamed, if the program itself reports the failure. The cause may be an
+	// outage of a service that the program needs.
 	outageMs = 10 * 60 * 1000
 	// maxSuspected limits the number of suspect records that are remembered for each subtask.
 	maxSuspected = 16

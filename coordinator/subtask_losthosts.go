@@ -10,9 +10,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job can kill its host in a way that no memory budget foresees. The job then moves to the next node, starts from the same
-// checkpoint, and kills that node too. The log cannot distinguish such a death from a power cut, but it can see that the job makes
-// no progress in between.
+// A job can crash its host in a way that no memory budget foresees. The job then moves to the next node, starts from the same
+// checkpoint, and crashes that node too. The log cannot distinguish such a crash from a power cut, but it does show that the job
+// makes no progress between the crashes.
 const (
 	// fatalHosts is how many hosts a job may lose in a row, within fatalWithinMs, before it is suspended.
 	fatalHosts    = 3

@@ -130,8 +130,8 @@ func (view *View) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (ad
 	return address, ok
 }
 
-// leadsAway reports whether a client of one node can reach another node at that node's address. Many agents share the same loopback
-// address.
+// leadsAway reports whether a client of the node `from` would reach a different node by dialing the client address of `to`. That is
+// not a given, because many agents share the same loopback address.
 func (view *View) leadsAway(to *internalv1.Node, from string) bool {
 	own := view.NodeRecord(from)
 	return to.NodeId != from && (own == nil || own.ClientAddress != to.ClientAddress)

@@ -9,9 +9,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A client counts from the start of its attempt. The subtask's entry in the job record holds the counts of the restore point, an
-// ack holds the sum of the client's and the restore point's counts, and Restore holds the counts of earlier generations. A record
-// therefore counts once, however often it is processed.
+// Totals are kept in layers, so that a record counts once, however often it is processed. A client counts from the start of its
+// attempt. The subtask's entry in the job record holds the counts at the attempt's restore point. An ack holds the sum of those
+// two. Restore holds the counts of earlier generations.
 
 // Limits on the notices of one subtask: their number, and the lengths of each notice's kind and text.
 const maxNotices, maxNoticeKind, maxNoticeText = 16, 32, 512

@@ -56,8 +56,8 @@ func (view *View) ClusterVersion() uint32 { return max(view.clusterVersion, Firs
 // Has reports whether the committed cluster version enables a feature (invariant 7).
 func (view *View) Has(f feature.Feature) bool { return f.EnabledAt(view.ClusterVersion()) }
 
-// `wording` chooses the text of an error that is stored in the state. At cluster version 1, replicas are compared including such
-// texts, so they must stay exactly as that release wrote them. Refusals are not stored and need no such care.
+// `wording` chooses between two texts for an error that is stored in the state. At cluster version 1, replica comparison includes
+// such texts, so they must stay exactly as that release wrote them. Refusals are not stored, and can be reworded freely.
 func (m *Machine) wording(version1, later string) string {
 	if m.Has(feature.UncomparedTexts) {
 		return later

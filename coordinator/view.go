@@ -64,7 +64,7 @@ type SubtaskView struct {
 	OnHost  bool
 	// Resumable is set if another stream may continue the attempt.
 	Resumable bool
-	// LeavesAtCheckpoint is set if the leader ends the attempt at a checkpoint when the attempt's node stops.
+	// LeavesAtCheckpoint means that, if the attempt's node shuts down, the leader will end the attempt at a checkpoint.
 	LeavesAtCheckpoint bool
 	// Moved is set if the last attempt ended at a checkpoint because the subtask is moving to another node or process.
 	Moved bool

@@ -37,7 +37,7 @@ func summary(j jobState) *holdfastv1.JobSummary {
 	if k := held(j); k != nil && !Ended(j.Status) && j.Spec.Checkpoint.GetIntervalMs() > 0 {
 		units, _, _ := Backlog(k.Units)
 		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", units, k.Id)
-		if k.Problem != nil && !traits.OfSink(sinkSpec(j, k)).GetInProgram() { // the user's function may quote a value
+		if k.Problem != nil && !traits.OfSink(sinkSpec(j, k)).GetInProgram() { // an error from the user's function may quote record data, so it is not shown here
 			s.CheckpointsHeld += ": " + shownProblem(j, k).Message
 		}
 	}
@@ -263,8 +263,9 @@ func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 	return holdfastv1.GenerationStatus_GENERATION_STATUS_CURRENT
 }
 
-// StandsBy returns the answer for the streams of a replaced version. The answer is either the error that makes their process stand
-// by, or the status with which the job has ended under the newer version. For any other job it returns nil and 0.
+// StandsBy returns the answer for the streams of a replaced version. While the newer version is live, the answer is an error that
+// tells their process to stand by. Once the newer version has ended, the answer is its final status and reason. For a job that was
+// not replaced, StandsBy returns nil and 0.
 func (view *View) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
 	j := view.byID[jobID]
 	if j == nil || !Ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {

@@ -167,8 +167,8 @@ type Export struct {
 	Backend, Directory string
 }
 
-// Exports lists the checkpoints that wait to be written, each job's newest first. Only retained checkpoints are listed, so an export that
-// disappears from the list is abandoned.
+// Exports lists the checkpoints that are waiting to be written, newest first within each job. Only retained checkpoints are listed,
+// so the caller should abandon an export that disappears from the list.
 func (view *View) Exports() []Export {
 	var out []Export
 	for _, j := range view.jobs {

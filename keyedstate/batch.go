@@ -5,8 +5,8 @@ import (
 )
 
 // Batch validates a batch of changes before a backend applies it. After that check, the batch can fail only because of a size
-// limit. The growth of a list or map is checked when it is combined (StateConfig.Combine, ValueTooLargeError). Reuse a Batch to
-// avoid allocations. The zero Batch is ready to use, by one goroutine at a time.
+// limit. The size of a list or map is checked only when an op is applied to it (StateConfig.Combine, ValueTooLargeError). Reuse a
+// Batch to avoid allocations. The zero Batch is ready to use, by one goroutine at a time.
 type Batch struct {
 	hashes []uint64 // the hash of every key, over all sections
 	states []int    // for each section, the index in SpaceConfig.States
@@ -17,10 +17,10 @@ type Batch struct {
 	stored bool
 }
 
-// keepHashes is the most key hashes whose memory is kept between batches.
+// keepHashes is the largest capacity of the key hash buffer that a Batch keeps for reuse. A larger buffer is released.
 const keepHashes = 1 << 16
 
-// keyOverhead is what Bound counts for each entry in addition to its key and value.
+// keyOverhead is the number of bytes that Bound counts for each entry in addition to its key and value.
 const keyOverhead = 12
 
 // Check validates `sections` against a normalized configuration. It also hashes every key once, and adds up how much the batch may

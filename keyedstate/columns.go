@@ -2,8 +2,9 @@ package keyedstate
 
 import "slices"
 
-// Section is a batch of operations on one state, in columns. Operation i is Ops[i] on the next KeyLengths[i] bytes of Keys with the
-// next ValueLengths[i] bytes of Values (0 for DELETE). The order matters, because a key may appear more than once.
+// Section is a batch of operations on one state, in columns. Operation i is Ops[i]. Its key is the next KeyLengths[i] bytes of
+// Keys, and its operand is the next ValueLengths[i] bytes of Values (0 for DELETE). The order matters, because a key may appear
+// more than once.
 type Section struct {
 	StateID      uint32
 	KeyGroup     int64 // ByHash, or the key group of a co-partitioned space
@@ -14,8 +15,8 @@ type Section struct {
 	Values       []byte
 }
 
-// Values receives the answer to a Get, one row for each key, in the order asked. Get appends, so Reset and reuse it to avoid
-// allocations.
+// Values receives the answer to a Get, one row for each key, in the order asked. Get appends to a Values, so call Reset before
+// reusing one. Reuse avoids allocations.
 type Values struct {
 	Found        []byte   // 1 found, 0 absent (absent is not empty)
 	ValueLengths []uint32 // bytes; 0 for absent

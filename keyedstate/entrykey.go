@@ -7,14 +7,14 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A list or map that has outgrown one value is stored by entry, in rows of its state. The key of each row begins with the key of
-// the list or map, so the rows are adjacent in a scan and in the same key group. Package byentry works with them. The key of a row
-// has this permanent format:
+// A list or map that has outgrown one value is split into rows, which are separate keys of the same state. The key of each row
+// begins with the key of the list or map, so the rows are adjacent in a scan and in the same key group. Package byentry works with
+// them. The key of a row has this permanent format:
 //
 //	entryMagic | length of the key, uint16 big endian | the key | kind of row | which row
 //
-// A string cannot begin with entryMagic, which is not valid UTF-8, and a number is shorter. So only a key of raw bytes could be
-// mistaken for a row, with a chance of 1 in 2^64.
+// A string key cannot begin with entryMagic, which is not valid UTF-8, and a numeric key is too short to be a row key. So only a
+// key of raw bytes could be mistaken for a row, with a chance of 1 in 2^64.
 const (
 	entryMagic = "\xff\xfeHF\x9b\x1d\xc3\xe7"
 	entryKeyAt = len(entryMagic) + 2
@@ -66,8 +66,8 @@ func HasRowPrefix(row, prefix []byte) bool {
 	return bytes.HasPrefix(row, prefix) && len(row) > len(prefix)
 }
 
-// hashKey returns the hash of a key. The high half determines its key group, and the low half its slot in a table. A row takes the
-// high half from its list or map, and a timer from its own key.
+// hashKey returns the hash of a key. The high half determines its key group, and the low half its slot in a table. For a row, the
+// high half comes from the key of its list or map. For a timer, it comes from the key that the timer is set for.
 func hashKey(key []byte) uint64 {
 	hash := xxhash.Sum64(key)
 	if len(key) > entryKeyAt && key[0] == entryMagic[0] {

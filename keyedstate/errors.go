@@ -80,8 +80,8 @@ func Refusal(err error) bool {
 // shownKey is how many bytes of a key appear in messages.
 const shownKey = 64
 
-// ShowKey formats an encoded key for messages: text is shown unchanged, and other bytes in hex. For a timer it shows the timer's
-// own key.
+// ShowKey formats an encoded key for messages: text is shown unchanged, and other bytes in hex. For a timer it shows the key that
+// the timer is set for.
 func ShowKey(key []byte) string {
 	if t, ok := SplitTimer(key); ok {
 		key = t.Key

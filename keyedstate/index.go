@@ -17,7 +17,8 @@ func (x Index) Seek(hash uint32) uint64 {
 	}
 }
 
-// CloseGap empties a slot, and moves back each later slot of the same run that could no longer be found across the gap.
+// CloseGap empties the slot at index `gap`. It then moves back any later entries that a linear probe could no longer reach across
+// the empty slot.
 func (x Index) CloseGap(gap uint32) {
 	mask := uint32(len(x) - 1)
 	for i := (gap + 1) & mask; x[i] != 0; i = (i + 1) & mask {

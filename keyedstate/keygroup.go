@@ -10,8 +10,8 @@ func KeyGroup(key []byte, numGroups uint32) uint32 {
 	return groupOf(hashKey(key), numGroups)
 }
 
-// groupOf scales the high half of a key's hash. The low half is left to the
-// table inside the group, so that one hash serves both.
+// groupOf maps the high half of a key's hash to a key group. The low half is left to the table inside the group, so that one hash
+// serves both.
 func groupOf(hash uint64, numGroups uint32) uint32 {
 	return uint32((hash >> 32) * uint64(numGroups) >> 32)
 }

@@ -22,5 +22,5 @@ const (
 	TypeFloat64 = statevalue.Float64 // IEEE 754 bits, little endian
 )
 
-// MaxTTLMs is the longest TTL, in ms. Longer ones are treated as this one.
+// MaxTTLMs is the longest TTL, in ms. A longer TTL is reduced to this value.
 const MaxTTLMs = 10 * 365 * 24 * 3_600_000

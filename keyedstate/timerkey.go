@@ -78,7 +78,8 @@ func CheckTimers(ops []byte, keyLengths []uint32, keys []byte, values int) error
 	return nil
 }
 
-// timerHash returns a hash whose high half comes from the timer's own key, and whose low half comes from the whole timer.
+// timerHash returns the hash of a timer. The high half comes from the key that the timer is set for, and the low half from the
+// whole encoded timer.
 func timerHash(hash uint64, key []byte) uint64 {
 	if t, ok := SplitTimer(key); ok {
 		return hash&math.MaxUint32 | xxhash.Sum64(t.Key)&^math.MaxUint32

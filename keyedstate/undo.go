@@ -1,7 +1,8 @@
 package keyedstate
 
-// Undo records the values that one batch overwrote, so that a batch that turns out too large can be rolled back. Backends may use it for their
-// own tables. It is cheaper than resetting table pointers, which would first copy every table that the batch touches.
+// Undo records the values that one batch overwrote, so that a batch that turns out too large can be rolled back. Backends may use
+// it for their own tables. It is cheaper than switching back to the old tables, which would require copying every table that the
+// batch touches.
 type Undo struct {
 	records []undoRecord
 	old     []byte // the previous values, concatenated
@@ -24,7 +25,7 @@ type undoRecord struct {
 	existed      bool
 }
 
-// keepUndo bounds the scratch memory kept between batches, in bytes.
+// keepUndo is the largest buffer, in bytes, that an Undo keeps for reuse by the next batch. A larger buffer is released.
 const keepUndo = 1 << 20
 
 // Reset forgets every record.

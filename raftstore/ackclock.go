@@ -12,7 +12,8 @@ import (
 // term.
 //
 // Raft's own VerifyLeader counts any answer that arrives after the check starts, even if it was sent earlier. A leader that was
-// paused finds such answers in its socket buffers, and would believe that it still leads. Counting by send time closes that gap.
+// paused finds such answers in its socket buffers, and would believe that it still leads. ackClock avoids this mistake by using the
+// time at which each answered message was sent.
 type ackClock struct {
 	mu      sync.Mutex
 	acks    map[raft.ServerID]ack

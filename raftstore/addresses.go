@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// peerAddr is the advertised address. It is chosen before Raft starts.
+// peerAddr holds the peer address that this node advertises. The address is chosen before Raft starts.
 type peerAddr struct{ text atomic.Pointer[string] }
 
 func newPeerAddr(text string) *peerAddr {
@@ -34,8 +34,7 @@ func (a *peerAddr) String() string { return *a.text.Load() }
 // dialing, and the handshake verifies them.
 type addressBook struct {
 	mu sync.Mutex
-	// The field `met` holds, for each node, the address at which it has answered. The field `said` holds the address that it
-	// advertises.
+	// `met` holds, for each node, the address at which that node has answered. `said` holds the address that each node advertises.
 	met, said map[string]string
 	// `agents` holds the nodes that have answered as agents.
 	agents map[string]bool
@@ -150,8 +149,8 @@ func (p *peerPort) dialMember(ctx context.Context, kind connKind, id, configured
 	return nil, answer{}, errors.Join(errs...)
 }
 
-// chooseAddress checks whether this node's address in InitialCluster still reaches this node. The list dates from the first start,
-// and the node may have moved since.
+// chooseAddress makes this node advertise its listening address if its address in InitialCluster no longer reaches it.
+// InitialCluster dates from the first start, and the node may have moved since.
 func (n *Node) chooseAddress(ctx context.Context) {
 	bound, ok := n.port.ln.Addr().(*net.TCPAddr)
 	listed := n.cfg.listedAddress()
@@ -172,9 +171,9 @@ func (n *Node) chooseAddress(ctx context.Context) {
 // addressPeriod is how often a node looks for members that have moved.
 const addressPeriod = time.Second
 
-// followAddresses keeps the members connected after some or all of them have moved. Without a leader, a node greets the addresses
-// that it was started with. The greeting also announces the node's own address. The leader records the current addresses in Raft's
-// configuration.
+// followAddresses keeps the members connected after some or all of them have changed their addresses. While there is no leader,
+// this node greets the addresses in InitialCluster, and the greeting announces this node's current address. While this node leads,
+// it records the members' current addresses in Raft's configuration.
 func (n *Node) followAddresses() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -234,8 +233,8 @@ func (n *Node) recordAddress(ctx context.Context, s raft.Server) {
 	}
 }
 
-// movedFrom reports whether a member has moved away from `address`. Behind NAT, this node may be unable to reach itself at the
-// address that others use, so the lack of an answer proves nothing about its own address.
+// movedFrom reports whether a member has moved away from `address`. If the member is this node, silence at that address does not
+// count as a move, because a node behind NAT may be unable to reach itself at the address that others use.
 func (n *Node) movedFrom(ctx context.Context, id, address string) bool {
 	if id == n.ID() && isLoopback(address) {
 		return true // other nodes could never reach the member at this address

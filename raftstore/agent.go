@@ -13,9 +13,9 @@ import (
 // agentList is what an agent sends in place of the list of initial members.
 const agentList = "agent"
 
-// agentPatience is how many heartbeat timeouts an agent waits before it considers the leader gone. agentBeat is how many heartbeat
-// timeouts pass between two heartbeats to an agent. Both are long because agents never stand for election, and frequent heartbeats
-// to hundreds of agents would be their main cost.
+// agentPatience is how long an agent waits before it considers the leader gone, and agentBeat is the interval between two
+// heartbeats to an agent. Both are measured in heartbeat timeouts. They are long because agents never stand for election, and
+// frequent heartbeats to hundreds of agents would be their main cost.
 const agentPatience, agentBeat = 10, 2
 
 // checkRole refuses to start an agent on a voter's data directory, or a voter on an agent's.

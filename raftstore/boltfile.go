@@ -12,8 +12,8 @@ import (
 
 // boltFile reads a bbolt database without mapping it into memory, to validate it before bbolt opens it. bbolt trusts the file: if
 // it is truncated or its pages point nowhere, bbolt dies with a signal, or panics in its own goroutine where nobody can recover.
-// boltFile therefore walks all pages first. It also looks for the faults on which bbolt's own check panics at opening, because that
-// panic unmaps the file while bbolt's goroutine still reads it.
+// boltFile therefore walks all pages first. It also looks for the faults that make bbolt's own check panic when the file is opened.
+// Such a panic unmaps the file while bbolt's goroutine is still reading it.
 //
 // The layout is that of bbolt's file format 2, in the byte order of the machine:
 //

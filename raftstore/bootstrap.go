@@ -18,7 +18,8 @@ import (
 // pollHello is how often a node polls the other nodes while it waits for them.
 const pollHello = 50 * time.Millisecond
 
-// firstTell is when a node first logs which members it is waiting for, and tellMissing is how often it repeats that message.
+// firstTell is how long a node waits before it first logs which members are missing. tellMissing is the interval at which it
+// repeats that message.
 const firstTell, tellMissing = 2 * time.Second, 10 * time.Second
 
 // canonicalList formats a member list so that equal lists are equal strings: sorted by name, "name=address" joined by commas.
@@ -60,7 +61,7 @@ type formation struct {
 //
 // Errors: ErrInitialClusterMismatch, ErrNotMember, ErrTimeout.
 func (f *formation) run(ctx context.Context) ([]initialRecord, error) {
-	// A cluster that is started all at once needs no warning.
+	// Delay the first warning, so that a cluster whose nodes start together logs none.
 	f.said, f.why = time.Now().Add(firstTell-tellMissing), map[string]error{}
 	found := map[string]initialRecord{f.self.name: {ID: f.self.nodeID(), Name: f.self.name}}
 	for {
@@ -128,9 +129,9 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 	return nil, nil
 }
 
-// The method `meant` reports whether an answer can come from the cluster that this node's list names. An existing cluster is a
-// different one if its initial members are not all in the list and do not include this node. Some other node then holds the
-// address, perhaps only briefly, and its answer says nothing about this node.
+// `meant` reports whether an answer can come from the cluster that this node is configured to form. It returns false for an
+// unrelated cluster, meaning one whose initial members exclude this node and are not all in this node's list. In that case a
+// foreign node holds the address, perhaps only briefly, and its answer says nothing about this node.
 func (f *formation) meant(h hello) bool {
 	if h.ClusterID == "" || len(h.Initial) == 0 || h.List == f.self.list {
 		return true

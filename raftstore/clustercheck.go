@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// checkForeign refuses a data directory that belongs to a different cluster than the members of initial-cluster. The mistake would
-// otherwise go unnoticed, because that list is ignored once a cluster exists. If the list is the one that created the directory, no
-// node is asked. Otherwise the members may have changed since, so one node of this cluster outweighs all foreign ones, and silent
-// nodes are ignored.
+// checkForeign refuses a data directory that belongs to a different cluster than the nodes in initial-cluster. The mistake would
+// otherwise go unnoticed, because that list is ignored once a cluster exists. If the directory was created with the same list, no
+// node is asked. Otherwise checkForeign asks the listed nodes, and ignores those that do not answer. Because membership may have
+// changed, it fails only if some node reports another cluster and none reports the directory's cluster.
 //
 // Error: ErrWrongCluster.
 func (n *Node) checkForeign(ctx context.Context) error {
@@ -43,7 +43,8 @@ type foundMember struct {
 	clusterID string
 }
 
-// foreignLimit limits the wait for silent members. A member that is down refuses the connection at once.
+// foreignLimit is how long askInitial waits for members that do not answer. A member that is down causes no wait, because its
+// machine refuses the connection at once.
 const foreignLimit = 5 * time.Second
 
 // askInitial asks all other members of initial-cluster concurrently, and returns those that answer within foreignLimit, in the

@@ -103,7 +103,7 @@ type Config struct {
 	Exit func(reason string)
 }
 
-// exitStatus is EX_SOFTWARE of sysexits.h.
+// exitStatus is the status with which the default Config.Exit ends the process. It is EX_SOFTWARE of sysexits.h.
 const exitStatus = 70
 
 // DefaultConfig returns the defaults of every field that has one. They are chosen so that a killed leader is replaced within half a
@@ -195,7 +195,8 @@ func (c Config) validate() error {
 	return fmt.Errorf("raftstore: invalid configuration: %w", errors.Join(errs...))
 }
 
-// maxInitialMembers keeps a hello message small. More voters than this would only slow a Raft group down.
+// maxInitialMembers is the maximum length of Config.InitialCluster. The limit keeps hello messages small, and more voters would
+// only slow a Raft group down.
 const maxInitialMembers = 15
 
 // listedAddress returns the address of this node in InitialCluster.
@@ -251,10 +252,10 @@ func (c Config) raftConfig(id string) *raft.Config {
 }
 
 // maxAppendEntries limits the entries that Raft takes from the queue at once, sends in one message, and applies in one batch. The
-// library sends one message for each of its own writes, so a smaller limit would hold many callers back. A larger one is costly for
-// a lagging follower, because the entries that boundEntries cuts from its messages are read again.
+// library sends one message for each of its own log writes, so a smaller limit would slow down many concurrent callers. A larger
+// limit is costly when a follower lags, because any entries that boundEntries cuts from a message must be read again.
 const maxAppendEntries = 256
 
-// maxAppendBytes limits the size of one message, because heartbeats wait while a follower writes it. A message always has at least
-// one command.
+// maxAppendBytes limits the size of one AppendEntries message, because heartbeats wait while a follower writes the message to disk.
+// A message always keeps at least one command, whatever its size.
 const maxAppendBytes = 16 << 20

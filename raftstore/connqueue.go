@@ -5,8 +5,7 @@ import (
 	"sync"
 )
 
-// connQueue is a listener over the connections of one kind. Closing it does not
-// close the port.
+// connQueue is a net.Listener that yields the peer port's connections of one kind. Closing it does not close the port.
 type connQueue struct {
 	addr   net.Addr
 	conns  chan net.Conn

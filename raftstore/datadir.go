@@ -125,7 +125,8 @@ func (d *dataDir) checkFormat() error {
 	return nil
 }
 
-// initFormat claims a new directory. It refuses a directory with foreign files, which could never be separated from ours again.
+// initFormat marks a new directory as a data directory. It refuses a directory that contains other files, because they could never
+// be told apart from the node's files again.
 func (d *dataDir) initFormat() error {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {

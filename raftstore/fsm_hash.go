@@ -58,9 +58,9 @@ func (l *hashLog) find(index uint64) *markedHash {
 	return nil
 }
 
-// `hash` returns a hash of every record and of the keyed state, by content and not by layout. From cluster version 2 on it excludes
-// the texts of errors, which two builds may word differently. It removes those texts from the view temporarily, so no one else may
-// use the view meanwhile.
+// `hash` returns a hash of all records and the keyed state. The result depends on their content, not on their layout. From cluster
+// version 2 on, it excludes error messages, which two builds may word differently. `hash` temporarily removes those messages from
+// the view, so no one else may use the view during the call.
 func (v *fsmView) hash() (string, error) {
 	d := xxhash.New()
 	var size [8]byte

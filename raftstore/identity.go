@@ -101,8 +101,8 @@ func (i *identity) update(change func(*identityRecord)) error {
 	return nil
 }
 
-// `adopt` makes a joining node part of the cluster whose leader has addressed it by its random id. Only a leader that was asked to
-// add the node knows that id.
+// `adopt` makes a joining node part of the given cluster. It is called when that cluster's leader addresses the node by the node's
+// random id, which only a leader that was asked to add the node can know.
 func (i *identity) adopt(clusterID string) error {
 	if err := i.update(func(r *identityRecord) {
 		if r.ClusterID == "" {

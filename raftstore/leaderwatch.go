@@ -10,10 +10,10 @@ import (
 // watchLeader wakes Raft when the leader has been silent for the heartbeat
 // timeout.
 //
-// The library checks only when a timer of one to two timeouts fires. That timer is not reset by contact with the leader, and starts
-// over if the silence is still too short. A follower therefore notices a dead leader after one to three timeouts, and in a cluster
-// of three both followers must notice before one can win. Checking on time halves that delay, and so allows a longer timeout that a
-// slow disk does not reach.
+// The Raft library checks for a silent leader only when a timer fires, every one to two timeouts. Contact with the leader does not
+// reset that timer, and if the silence is still too short, the timer starts over. A follower therefore notices a dead leader only
+// after one to three timeouts, and in a cluster of three both followers must notice before one can win. Checking as soon as the
+// timeout expires halves that delay. That allows a longer timeout, which a slow disk does not trigger.
 func (n *Node) watchLeader() {
 	timeout := n.cfg.HeartbeatTimeout
 	timer := time.NewTimer(timeout)
@@ -31,7 +31,7 @@ func (n *Node) watchLeader() {
 		if last.IsZero() {
 			last = started
 		}
-		// A silence that begins now cannot be too long until a timeout has passed.
+		// Even if the leader falls silent now, there is nothing to check until a full timeout has passed.
 		timer.Reset(timeout)
 		if n.raft.State() != raft.Follower || last.Equal(woken) {
 			continue

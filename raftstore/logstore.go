@@ -34,7 +34,8 @@ var (
 	_ raft.StableStore = (*logStore)(nil)
 )
 
-// openTimeout limits the wait for bbolt's own file lock. The directory lock makes that lock redundant.
+// openTimeout limits the wait for bbolt's own file lock. That lock should always be free, because the node already holds the lock
+// on the data directory.
 const openTimeout = time.Second
 
 func openLogStore(path string, cfg Config, fail func(reason string)) (*logStore, error) {

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// `lull` lets the goroutines of the Raft library sleep while nothing happens.
+// `lull` tracks periods in which the cluster is idle, and lets the goroutines of the Raft library sleep during them.
 //
 // The library wakes each replicator after every CommitTimeout and sends ten heartbeats in each HeartbeatTimeout, and neither can be
-// turned off. So the transport blocks these goroutines inside their calls to it. While blocked, they cannot react to anything, so
-// whatever may give them work ends the lull: a write to the log, a linearizable read, a message that failed, and a change of the
-// leader.
+// turned off. During a lull, the transport therefore blocks these goroutines when they call it. A blocked goroutine cannot react to
+// anything, so every event that may give it work ends the lull: a write to the log, a linearizable read, a message that failed, and
+// a change of the leader.
 //
 // The zero value is ready for use, and all methods may be called concurrently.
 type lull struct {
 	mu sync.Mutex
-	// The field `since` is when something last happened. The field `newest` is the last index of the most recent write to the log.
+	// `since` is the time of the last activity. `newest` is the last index of the most recent write to the log.
 	since  time.Time
 	newest uint64
 	ended  chan struct{} // closed by the `end` method; nil while nobody sleeps
@@ -73,17 +73,19 @@ func sleepUntil(ended <-chan struct{}, until time.Time) bool {
 }
 
 const (
-	// restAfter is how long a lull lasts before heartbeats slow down. A job with a checkpoint every second keeps them fast.
+	// restAfter is how long the cluster must be idle before heartbeats slow down. A job with a checkpoint every second keeps them
+	// fast.
 	restAfter = 1500 * time.Millisecond
-	// leastMargin is the length of a stall that an idle leader must still survive. If the heartbeat timeout is no longer than this,
-	// heartbeats never slow down.
+	// leastMargin is the length of a stall that an idle leader must still survive after its heartbeats have slowed down. If the
+	// heartbeat timeout is no longer than this, heartbeats never slow down.
 	leastMargin = 200 * time.Millisecond
-	// longestRestingBeat does not grow with the timeout, because followers may have a shorter timeout than their leader.
+	// longestRestingBeat is the maximum interval between heartbeats in an idle cluster. It does not grow with the heartbeat
+	// timeout, because followers may have a shorter timeout than their leader.
 	longestRestingBeat = 100 * time.Millisecond
 )
 
-// restingBeat returns the time between two heartbeats to a voter in a cluster at rest. It is not positive if heartbeats must
-// keep the library's pace.
+// restingBeat returns the interval between heartbeats to a voter in an idle cluster. A result of zero or less means that heartbeats
+// must not slow down.
 func restingBeat(cfg Config) time.Duration {
 	timeout := min(cfg.HeartbeatTimeout, cfg.LeaderLease)
 	return min(longestRestingBeat, timeout-leastMargin)

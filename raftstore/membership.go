@@ -169,8 +169,8 @@ func (n *Node) WaitMember(ctx context.Context) error {
 }
 
 // TransferLeadership hands leadership to the given voter or, if toID is empty, to the voter with the most recent log. It must be
-// called on the leader. It is meant for a node that is about to stop: a transfer that hangs for DrainTimeout calls Exit, because
-// Raft may then refuse writes forever (hashicorp/raft issue 696).
+// called on the leader. It is meant for a node that is about to stop. If the transfer hangs for DrainTimeout, the node calls Exit,
+// because Raft might otherwise refuse writes forever (hashicorp/raft issue 696).
 //
 // # Errors
 //
@@ -217,7 +217,7 @@ func (n *Node) finishTransfer(f raft.Future, start time.Time) error {
 	return err
 }
 
-// refusesWrites reports whether, when ctx ends, this leader is still refusing entries because of a leadership transfer.
+// refusesWrites reports whether a leadership transfer keeps this leader refusing new entries until ctx ends.
 func (n *Node) refusesWrites(ctx context.Context) bool {
 	for n.IsLeader() {
 		err := n.await(ctx, "end of a failed transfer", n.barrier)

@@ -118,7 +118,7 @@ func (n *Node) startRaft() error {
 	}
 	n.shell.running.Store(true)
 	n.changes.observe(n.raft, func(leader raft.ServerID) {
-		n.lull.end() // a leader forgets who leads before it steps down or shuts down
+		n.lull.end() // this also fires just before a leader steps down or shuts down
 		n.metrics.sawLeader(leader)
 	})
 	go n.watchLeader()

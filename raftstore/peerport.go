@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// maxHandshakes limits the connections whose handshake is in progress.
+// maxHandshakes is the maximum number of incoming handshakes in progress at once. Further connections are closed immediately.
 const maxHandshakes = 128
 
 // peerPort is the one port that other nodes connect to. It reads the greeting of each connection and dispatches the connection
@@ -239,7 +239,8 @@ func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind,
 	if err != nil {
 		_ = conn.Close()
 		if a.Code == answerDialerVersion && a.ClusterID == clusterID {
-			// Only an answer to this node's own dial counts, so that an unknown peer that connects to the node cannot stop it.
+			// The peer says that this build does not support the cluster version, which stops the node. Only an answer to this
+			// node's own dial is trusted for that, so an unknown peer cannot stop the node by connecting to it.
 			p.unfit(a.Message)
 		}
 		return nil, a, fmt.Errorf("raftstore: handshake with %s: %w", address, err)

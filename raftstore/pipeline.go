@@ -10,10 +10,10 @@ import (
 
 // `pipeline` keeps a replicator of the Raft library from deadlocking (hashicorp/raft issue 612, open).
 //
-// The library reads the answers of a pipeline in one goroutine, which exits at the first unsuccessful answer. It sends in another
-// goroutine, which notices that exit only between two sends. A send that starts at that moment passes its request to a decoder that
-// is blocked on an answer that nobody reads, and both wait forever. The follower then gets heartbeats but no more entries until the
-// leader restarts, and the leader cannot be stopped.
+// The library reads the answers of a pipeline in one goroutine, which exits at the first unsuccessful answer. Another goroutine
+// sends the requests, and notices that exit only between two sends. A send that starts at that moment passes its request to a
+// decoder that is blocked on an answer that nobody reads, and both wait forever. The follower then gets heartbeats but no more
+// entries until the leader restarts, and the leader cannot be stopped.
 //
 // To prevent that, this type takes answers from the decoder immediately, and buffers them until they are read. A send then waits
 // only for one answer from the network, and that wait has a timeout.
@@ -64,8 +64,8 @@ func (p *pipeline) forward() {
 	}
 }
 
-// repeatAppends is how often a redundant append is sent anyway, so that a dead connection is found before there are entries for it.
-// In a lull, heartbeats detect a lost follower, and repeatInLull is enough.
+// repeatAppends is the interval at which a redundant append is sent anyway, so that a dead connection is found before it is needed
+// for new entries. repeatInLull is the longer interval for an idle cluster, where heartbeats detect a lost follower.
 const repeatAppends, repeatInLull = 100 * time.Millisecond, time.Second
 
 // AppendEntries implements raft.AppendPipeline. A dropped append has no future and no answer. That is safe because the library only

@@ -186,7 +186,7 @@ func (q *proposer) handOver() {
 				q.finish(p, nil, 0, withClass(NotApplied, fmt.Errorf("raftstore: the proposal was cancelled while it was queued: %w", err)))
 				continue
 			}
-			// The channel has room for the maximum number of open proposals.
+			// The send below never blocks, because the channel has room for the maximum number of open proposals.
 			at := time.Now()
 			q.handed <- handedOver{p: p, f: q.apply(p.data), at: at}
 		}

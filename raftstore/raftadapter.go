@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 )
 
-// maxRepeatedInstalls is how many times the same snapshot may be installed with nothing applied in between (hashicorp/raft issue
-// 697).
+// maxRepeatedInstalls is the limit on repeated installs of one snapshot. The node halts once it has installed the same snapshot
+// this many times with nothing applied in between (hashicorp/raft issue 697).
 const maxRepeatedInstalls = 3
 
 // `shell` is the state machine as Raft sees it. It checks envelopes and snapshots, tracks the applied index, and stops the node if
@@ -193,8 +193,9 @@ func (s *shell) restore(in io.Reader) (snapshotHeader, error) {
 	return r.header, nil
 }
 
-// countInstall stops the node when a leader sends it the same snapshot again and again, because the entries after it are refused
-// each time. A restart helps if the log on disk is good; otherwise the node must come back as a new member.
+// countInstall counts the installs of a snapshot, and halts the node if the leader keeps sending the same one. That happens when
+// the node refuses the entries after the snapshot each time. A restart helps if the log on disk is good; otherwise the node must
+// come back as a new member.
 func (s *shell) countInstall(index uint64) {
 	if !s.running.Load() {
 		return

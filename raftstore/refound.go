@@ -15,9 +15,9 @@ import (
 // of its own.
 const seedFile = "seed.snap"
 
-// refoundStep is added to the index of a snapshot from which a new cluster is created. The lost cluster kept running after the
-// snapshot and issued tokens, which are log indexes; none of them may be issued again (invariant 1). The step covers three years at
-// 10,000 entries per second.
+// refoundStep is added to the index of a snapshot from which a new cluster is created. The old cluster kept running after the
+// snapshot, and issued tokens that are log indexes. The step ensures that the new cluster never issues the same tokens again
+// (invariant 1). The step covers three years at 10,000 entries per second.
 const refoundStep = 1 << 40
 
 // seedRecord describes seedFile. All initial members of a cluster must have the same seed.
@@ -31,8 +31,8 @@ type seedRecord struct {
 	Term  uint64 `json:"term"`
 }
 
-// `mark` adds the seed's identity to the list of initial members, which all initial members compare. A node with another snapshot,
-// or with none, is thus detected before the cluster forms.
+// `mark` appends the seed's identity to `list`, the list of initial members. The initial members compare their lists, so a node
+// with another snapshot, or with none, is detected before the cluster forms.
 func (s *seedRecord) mark(list string) string {
 	if s == nil {
 		return list

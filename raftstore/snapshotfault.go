@@ -36,9 +36,9 @@ func (f *snapshotFault) Error() string {
 // Unwrap returns the cause, so that errors.Is can match it.
 func (f *snapshotFault) Unwrap() error { return f.err }
 
-// explainStart adds the damaged file and position to the library's error, which only says that its snapshots could not be loaded.
-// It rereads them all, which is acceptable for a node that fails to start anyway. The parameter `refused` says why the state machine
-// refused a snapshot.
+// explainStart adds the name of the damaged file and the position of the damage to err, the Raft library's startup error. That
+// error only says that the snapshots could not be loaded. explainStart rereads all snapshots, which is acceptable for a node that
+// fails to start anyway. `refused` says why the state machine refused a snapshot.
 func explainStart(dataDir, clusterID string, refused, err error) error {
 	fault := findFault(filepath.Join(dataDir, snapshotsDir), clusterID)
 	switch {

@@ -157,8 +157,9 @@ func closeTransport(out *raft.NetworkTransport) {
 	out.CloseStreams()
 }
 
-// skipBeat reports whether a message is a heartbeat to an agent that was recently sent another. The library sends all followers a
-// heartbeat ten times in a heartbeat timeout, and one more for each linearizable read. Nothing depends on an agent's answer.
+// skipBeat reports whether a message can be dropped because it is a heartbeat to an agent that recently got one. The library sends
+// all followers a heartbeat ten times in a heartbeat timeout, and one more for each linearizable read. Nothing depends on an
+// agent's answer.
 func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	if !isHeartbeat(args) || !t.port.book.isAgent(string(id)) {
 		return false
@@ -172,8 +173,8 @@ func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) 
 	return true
 }
 
-// holdBeat delays a heartbeat while the cluster is at rest, so that one is sent in each interval of the length t.resting.
-// The intervals are the same for all followers, which saves the leader a wake-up.
+// holdBeat delays a heartbeat while the cluster is idle, so that only one is sent per t.resting interval. The intervals are aligned
+// for all followers, so the leader wakes up only once for all of them.
 func (t *transport) holdBeat(id raft.ServerID) {
 	t.mu.Lock()
 	previous := t.beaten[id]
@@ -226,8 +227,8 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 
 // boundCommit limits a message's commit index to the last entry that the message proves to match (the Raft paper, figure 2: the
 // index of the last new entry). The library's follower limits it to the end of its own log instead. That is unsafe for a former
-// leader, whose log ends in uncommitted entries. If a message matches before those entries while the new leader's commit index is
-// past them, the former leader would apply entries that were never committed.
+// leader, whose log ends in uncommitted entries. If a message matches that log only up to a point before those entries, and the new
+// leader's commit index is past them, the former leader would apply entries that were never committed.
 func boundCommit(args *raft.AppendEntriesRequest) {
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 }
@@ -248,7 +249,8 @@ func boundEntries(args *raft.AppendEntriesRequest) {
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if t.skipBeat(id, args) {
-		// The library reuses both messages, and decodes the next answer into the memory that this one refers to.
+		// The library reuses both the request and the response, and decodes the next answer into the memory that this response
+		// refers to.
 		*resp = raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: args.ProtocolVersion}, Term: args.Term, Success: true}
 		return nil
 	}

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// watchdogTicks is how many ticks make up the deadline.
+// watchdogTicks is the number of times that the watchdog ticks within one deadline. An operation that lasts for more ticks is
+// reported as hung.
 const watchdogTicks = 10
 
 // `watchdog` reports operations that do not return. It counts its own ticks instead of reading a clock, so that a process that was
@@ -47,7 +48,8 @@ func (w *watchdog) run(tick time.Duration) {
 	}
 }
 
-// `tick` ages all operations and returns the name of one that is too old.
+// `tick` adds one tick to the age of each running operation. It returns the name of an operation that has exceeded the deadline, or
+// "".
 func (w *watchdog) tick() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

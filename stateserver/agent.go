@@ -14,7 +14,8 @@ const (
 	joinEvery = 200 * time.Millisecond
 	// joinPause is the pause between two rounds over all addresses.
 	joinPause = time.Second
-	// firstJoinTold is when an agent first logs that no node accepts it, and joinTold is how often it repeats that.
+	// firstJoinTold is how long an agent waits before it logs that no node accepts it. joinTold is the interval at which it repeats
+	// that message.
 	firstJoinTold, joinTold = 2 * time.Second, 10 * time.Second
 )
 

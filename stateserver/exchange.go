@@ -26,8 +26,8 @@ func (s *Server) sweepExchange(ctx context.Context) {
 	}
 }
 
-// epochOf returns the epoch of the newest entry for a subtask that this node has applied. For a subtask that will not run, it
-// returns the node's applied index, since any future entry has a higher one.
+// epochOf returns the epoch of a subtask's newest log entry that this node has applied. For a subtask that will not run, it returns
+// the node's applied index, since any future entry has a higher epoch.
 func (s *Server) epochOf(subtask uint64) (epoch uint64) {
 	epoch = s.node.AppliedIndex()
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {

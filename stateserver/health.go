@@ -36,8 +36,8 @@ func (p *progress) told(leader string, applied uint64) {
 	p.before, p.last = p.last, applied
 }
 
-// `goal` returns the index that a node must have applied to count as caught up. That is the leader's index one report ago, so that
-// a follower which lags by milliseconds does not flap.
+// `goal` returns the index that a node must have applied to count as caught up. It uses the leader's index from the previous
+// report, so that a follower that lags by milliseconds does not alternate between ready and not ready.
 func (p *progress) goal(leader string) (index uint64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,7 +112,7 @@ func (s *Server) Ready() error {
 	return nil
 }
 
-// cutOff reports whether this node has had no leader for half the session timeout. It can then do nothing for its workers, which
+// cutOff reports whether this node has had no leader for half the session timeout. Such a node can do nothing for its workers. They
 // should resume on another node before a leader reassigns their subtasks.
 func (s *Server) cutOff() bool {
 	since := s.leaderless.Load()
@@ -148,8 +148,8 @@ func (s *Server) watchHealth(ctx context.Context) {
 	}
 }
 
-// catchUpWait is how long a stream waits for a newly started node to catch up. That is usually enough if all nodes are starting; if
-// other nodes are serving, a longer wait would be wasted.
+// catchUpWait is how long a stream waits for a newly started node to catch up. If all nodes are starting, this is usually long
+// enough. If other nodes are already serving, the client is better off trying one of them.
 const catchUpWait = 200 * time.Millisecond
 
 // catchUp waits until this node has caught up.

@@ -92,7 +92,7 @@ func (s *Server) measureLog() {
 		}
 		w.inLog[job].SetRunning(runs[job])
 	}
-	for job, n := range bytes { // the budget now knows for each job whether it runs
+	for job, n := range bytes { // set the sizes only now that the budget knows which jobs are running
 		w.inLog[job].Set(n)
 	}
 }

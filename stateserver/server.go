@@ -47,7 +47,7 @@ type Config struct {
 	Credentials credentials.TransportCredentials
 	// ClientCertificates is set if the client port has CAs for client certificates.
 	ClientCertificates bool
-	// Access configures the other ways in which callers authenticate.
+	// Access configures how callers authenticate other than by client certificate.
 	Access config.Access
 	// Backup is the schedule of backups.
 	Backup config.Backup
@@ -115,8 +115,8 @@ type Server struct {
 	cfg  Config
 	node *link.Node
 	log  *slog.Logger
-	// `incarnation` is a random ID of this process. When another incarnation registers, the state in this process's memory is known
-	// to be lost.
+	// `incarnation` is a random ID of this process. When the node registers with a different ID, the cluster knows that the state
+	// in this process's memory is lost.
 	incarnation string
 
 	// `sessions` holds the operator streams of this node. `operators` is the service that serves them.
@@ -151,7 +151,7 @@ type Server struct {
 	health                  *health.Server
 	ctx                     context.Context
 	cancel                  context.CancelFunc
-	// stopJoining ends keepJoined when an agent leaves the cluster.
+	// stopJoining stops the keepJoined loop. It is called when an agent leaves the cluster.
 	stopJoining context.CancelFunc
 	// `leaderless` is the time since which this node has had no leader, or nil while it has one.
 	leaderless atomic.Pointer[time.Time]
@@ -284,7 +284,7 @@ func (s *Server) serve(g *grpc.Server, lis net.Listener, port string) {
 const drainLeaderless = 500 * time.Millisecond
 
 // MoveAtCheckpoints asks every operator stream to move to another node, and waits until all have. If closing a stream would end its
-// attempt, the stream moves at a checkpoint, so that no record is processed again. The wait ends early when ctx ends or there is no
+// attempt, the stream moves at a checkpoint, so that no record is processed twice. The wait ends early when ctx ends or there is no
 // leader.
 func (s *Server) MoveAtCheckpoints(ctx context.Context) {
 	s.sessions.Drain()

@@ -16,8 +16,8 @@ import (
 // the connection breaks when ctx ends. If `address` is empty, the connection leads to this node, which authorizes each call with
 // the permissions of that stream's caller.
 //
-// If `address` is another node's client address, the streams go to that node's peer port. They are not authorized there, because
-// this node has already admitted their slot and directed it to a subtask's state.
+// If `address` is another node's client address, the streams go to that node's peer port. That node does not check their
+// permissions, because this node has already admitted their slot and directed the slot to a subtask's state.
 func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	if address == "" || address == s.cfg.ClientAddress {
 		return s.localConn.DialFor(ctx, opts...)

@@ -31,7 +31,7 @@ type AggregatingStateDescriptor[IN, ACC, OUT any] struct {
 	Aggregate AggregateFunction[IN, ACC, OUT]
 	// TypeVersion is the version of ACC. Increase it when ACC changes.
 	TypeVersion uint32
-	// Migrations convert values from older versions of ACC when they are read. They require a TypeVersion.
+	// Migrations convert values of older versions of ACC as the values are read. Migrations require a TypeVersion.
 	Migrations []Migration[ACC]
 	// TTL sets the time to live of the accumulator, counted from the last Add. By default nothing expires.
 	TTL StateTTLConfig

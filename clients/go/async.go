@@ -13,7 +13,7 @@ import (
 type AsyncOptions struct {
 	// Capacity is how many calls of a subtask may be in flight at once. The default is 100.
 	Capacity int
-	// Timeout is how long one value may take, including its retries. The default is one minute.
+	// Timeout limits the total time that the calls for one value may take, including retries. The default is one minute.
 	Timeout time.Duration
 	// Retries is the maximum number of times that a failed call is retried. By default, calls are not retried.
 	Retries int

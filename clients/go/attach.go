@@ -19,7 +19,8 @@ type Attached struct{ job *job.Attached }
 //	holdfast.AttachMap(job, "scorer", score)
 //	err := job.Execute(ctx)
 //
-// The environment only says how to reach the cluster. The job's settings and checkpoints come from the program that submits it.
+// This program's environment is used only to connect to the cluster. The job's settings and checkpoints come from the program that
+// submits it.
 func (e *StreamExecutionEnvironment) Attach(job string) *Attached {
 	return &Attached{e.job.AttachTo(job)}
 }
@@ -52,8 +53,8 @@ func AttachProcess[K Key, IN, OUT any](job *Attached, uid string, fn KeyedProces
 	})
 }
 
-// Execute waits until the job exists and has the attached operators, then runs their functions. It returns nil when the job has
-// FINISHED, and keeps running when a new release of the job's program takes over.
+// Execute waits until the job exists and declares the attached operators, then runs their functions. It returns nil when the job
+// has FINISHED, and keeps running when a new release of the job's program takes over.
 //
 // Signals, the end of ctx and errors are handled as in [StreamExecutionEnvironment.Execute]. Execute also returns a [*StatusError]
 // if the job declares an operator with different types.

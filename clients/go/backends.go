@@ -50,8 +50,8 @@ func (b NamedStateBackend) stateBackend() *holdfastv1.StateBackend {
 	return &holdfastv1.StateBackend{Name: b.Name, Options: maps.Clone(b.Options)}
 }
 
-// SetStateBackend selects where the nodes keep the job's working state. By default that is on disk if the job's checkpoints go to a
-// directory, and otherwise in replicated memory, up to the job's quota.
+// SetStateBackend selects where the nodes keep the job's working state. By default, the state is on disk if the job's checkpoints
+// go to a directory. Otherwise it is in replicated memory, up to the job's quota.
 func (e *StreamExecutionEnvironment) SetStateBackend(b StateBackend) {
 	if b == nil {
 		e.job.Problem(errors.New("SetStateBackend needs a backend"))

@@ -13,7 +13,7 @@ type BroadcastStateDescriptor[K Key, V any] struct {
 	Name string
 	// TypeVersion is the version of V. Increase it when V changes.
 	TypeVersion uint32
-	// Migrations convert values from older versions of V when they are read. They require a TypeVersion.
+	// Migrations convert values of older versions of V as the values are read. Migrations require a TypeVersion.
 	Migrations []Migration[V]
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// Cached returns a function that remembers the results of the function `load`. It keeps the most recently used keys, up to the
-// given size, and keeps each for the duration ttl. Concurrent calls for one key share one call of `load`. Errors are not
-// remembered. Use it inside the function of [MapAsync].
+// Cached returns a function that caches the results of `load`. The cache holds at most `size` keys, evicting the least recently
+// used, and each result expires after ttl. Concurrent calls for one key share one call of `load`. Errors are not cached. Call the
+// returned function from the function passed to [MapAsync].
 //
 // The cache belongs to the process and is not state. Callers share its values, so they must not modify them.
 func Cached[K comparable, V any](load func(context.Context, K) (V, error), size int, ttl time.Duration) func(context.Context, K) (V, error) {
@@ -29,8 +29,8 @@ type cache[K comparable, V any] struct {
 	byUse list.List
 }
 
-// cacheEntry is one call of the function `load`, made with the context of its first caller. The fields that follow the channel `done`
-// are set before that channel is closed.
+// cacheEntry is one call of the function `load`, made with the context of its first caller. The fields declared below `done` may be
+// read once `done` is closed.
 type cacheEntry[K comparable, V any] struct {
 	key     K
 	ctx     context.Context

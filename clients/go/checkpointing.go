@@ -27,8 +27,8 @@ const (
 // replicated log. It suits small state only.
 const JobManagerCheckpointStorage = "jobmanager"
 
-// SetCheckpointStorage sets where checkpoints are written. url is a file://, s3:// or hdfs:// directory that every node can reach
-// and allows (storage.allowed-roots), or [JobManagerCheckpointStorage], which is the default.
+// SetCheckpointStorage sets where checkpoints are written. url is either [JobManagerCheckpointStorage], the default, or a file://,
+// s3:// or hdfs:// directory. Every node must be able to reach the directory, and must allow it in storage.allowed-roots.
 func (e *StreamExecutionEnvironment) SetCheckpointStorage(url string) {
 	if strings.EqualFold(url, JobManagerCheckpointStorage) {
 		e.job.Checkpoint.Storage, e.job.Checkpoint.Directory = holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_JOBMANAGER, ""
@@ -66,8 +66,8 @@ func (e *StreamExecutionEnvironment) EnableIncrementalCheckpoints(on bool) {
 	e.job.Checkpoint.Incremental, e.job.IncrementalSet = on, true
 }
 
-// SetDataInlineThreshold sets the size up to which a checkpoint keeps a subtask's state in the replicated log instead of a file.
-// The default is 20 KiB.
+// SetDataInlineThreshold sets the size above which a checkpoint writes a subtask's state to a file. Smaller state is stored in the
+// replicated log. The default is 20 KiB.
 func (e *StreamExecutionEnvironment) SetDataInlineThreshold(bytes int) {
 	if bytes < 1 {
 		e.job.Problem(fmt.Errorf("the inline threshold must be at least 1 byte, got %d", bytes))

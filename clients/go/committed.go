@@ -17,8 +17,9 @@ import (
 type Committed[T any] struct {
 	// ID identifies the batch uniquely. Use it as an idempotency key.
 	ID string
-	// Sink names a sequence of batches, within which Position increases. A restore, a new version and a rescale each start a new
-	// sequence. To recognize repeated batches, store Sink and Position in the transaction that writes the values.
+	// Sink identifies the sequence of batches that this batch belongs to. Within a sequence, Position increases from batch to
+	// batch. A restore, a new version and a rescale each start a new sequence. To recognize repeated batches, store Sink and
+	// Position in the transaction that writes the values.
 	Sink     string
 	Position uint64
 	Values   []T
@@ -37,8 +38,8 @@ func (b Committed[T]) ValueID(i int) string {
 	return fmt.Sprintf("%s/%d", b.ID, b.offsets[i])
 }
 
-// Reject reports that value i can never be written. If the function then returns nil, the job's action for failed records applies to
-// that value. Reject is safe for concurrent use.
+// Reject reports that value i can never be written. If the function passed to [SinkCommitted] then returns nil, the job's action
+// for failed records applies to that value. Reject is safe for concurrent use.
 func (b Committed[T]) Reject(i int, reason string) {
 	_ = b.Values[i]
 	if b.reject != nil {
@@ -50,8 +51,8 @@ func (b Committed[T]) Reject(i int, reason string) {
 // the job gets all batches, one at a time and in order. A batch is redelivered until that function returns nil, and may be
 // redelivered after a crash, so a target that recognizes [Committed.ID] gets each value exactly once.
 //
-// Values wait in the cluster in the encoding of [ToRow], so only their exported fields arrive. The job takes a checkpoint every 10
-// seconds unless it sets an interval.
+// The cluster stores the values in the encoding of [ToRow], so `write` receives only their exported fields. The job takes a
+// checkpoint every 10 seconds unless it sets an interval.
 func SinkCommitted[T any](s *DataStream[T], uid string, write func(context.Context, Committed[T]) error) {
 	g := s.stream.Graph
 	if write == nil {

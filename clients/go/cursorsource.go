@@ -17,8 +17,8 @@ import (
 // checkpoint includes all values of a page together with its cursor, or neither. Each value therefore counts exactly once, provided
 // that reading from a cursor again returns the values after it.
 type CursorSource[T any] struct {
-	// Read returns the values after a cursor, which is empty at the beginning. The parameter `limit` says how many values the job
-	// would like. Calls for different splits may be concurrent. An error restarts the job.
+	// Read returns the values after a cursor, which is empty at the beginning. `limit` is the preferred maximum number of values.
+	// Calls for different splits may be concurrent. An error restarts the job.
 	Read func(ctx context.Context, split, cursor string, limit int) (Page[T], error)
 	// Splits returns the names of the parts that can be read independently. It must return 1 to 1,000 names of up to 128 bytes
 	// each. After an error, Splits is called again. If Splits is nil, there is one split, named "all".
@@ -65,7 +65,7 @@ func FromCursorSource[T any](env *StreamExecutionEnvironment, uid string, src Cu
 }
 
 // FromElements returns a bounded stream of the given values, in their order. It is a [CursorSource] with one split, so a job that
-// continues from the state of an earlier run does not read them again.
+// continues from the state of an earlier run does not read the same values again.
 func FromElements[T any](env *StreamExecutionEnvironment, uid string, values ...T) *DataStream[T] {
 	return FromCursorSource(env, uid, CursorSource[T]{Read: func(_ context.Context, _, cursor string, limit int) (Page[T], error) {
 		from, _ := strconv.Atoi(cursor) // 0 at the beginning

@@ -89,7 +89,7 @@ func WithTaskSlots(n int) Option {
 //	                          default it is the commit of the build or a hash of the executable
 //	HOLDFAST_READY_FILE       answers readiness probes, as does HOLDFAST_READY_ADDRESS
 //
-// Job settings that the program does not set come from the file named by HOLDFAST_CONFIG, and from variables such as
+// Job settings that the program leaves unset come from the file named by HOLDFAST_CONFIG, and from variables such as
 // HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL; docs/configuration.md lists them. Execute reports invalid settings.
 func GetExecutionEnvironment(options ...Option) *StreamExecutionEnvironment {
 	e := &StreamExecutionEnvironment{job.FromProcess()}
@@ -112,9 +112,9 @@ func (e *StreamExecutionEnvironment) SetParallelism(n int) { e.job.Parallelism =
 // Parallelism returns the number of subtasks for operators that do not set their own.
 func (e *StreamExecutionEnvironment) Parallelism() int { return e.job.Parallelism }
 
-// SetMaxParallelism sets the number of key groups, which is the highest parallelism that the job can be rescaled to.
-// With 0, restored state keeps its key groups, and a new job gets 720 on rocksdb and 128 on other backends.
-// With [KeyByCoPartitioned], the source must not have more partitions than this.
+// SetMaxParallelism sets the number of key groups, which is the highest parallelism that the job can be rescaled to. If n is 0,
+// restored state keeps its number of key groups, and a new job gets 720 on rocksdb and 128 on other backends. With
+// [KeyByCoPartitioned], the source must not have more partitions than this.
 func (e *StreamExecutionEnvironment) SetMaxParallelism(n int) { e.job.MaxParallel = n }
 
 // SetFlushMaxDelay sets how long a change of state may wait before it is sent to the node, in a job with checkpoints. The default

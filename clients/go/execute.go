@@ -38,8 +38,8 @@ func (e *StatusError) Error() string { return (*slot.FatalError)(e).Error() }
 // Execute submits the job, or joins it if it is already running, and runs the subtasks that the cluster assigns to this process.
 // It returns nil when the job has FINISHED.
 //
-// HOLDFAST_JOB_NAME, if set, overrides `name`. On SIGINT, SIGTERM or the end of ctx, Execute finishes the current record and
-// returns. The job stays in the cluster and waits for another process.
+// HOLDFAST_JOB_NAME, if set, overrides `name`. On SIGINT, SIGTERM or the end of ctx, Execute finishes processing the current record
+// and returns. The job stays in the cluster and waits for another process.
 //
 // # Errors
 //
@@ -71,8 +71,8 @@ func publicError(err error) error {
 	return err
 }
 
-// ExitRefused is the exit code of a program whose job can never run (EX_CONFIG in sysexits.h). `holdfast run` does not restart
-// such a program.
+// ExitRefused is the exit code of a program whose job is invalid or permanently refused (EX_CONFIG in sysexits.h). `holdfast run`
+// does not restart such a program.
 const ExitRefused = 78
 
 // ExitCode returns the exit code for the result of [StreamExecutionEnvironment.Execute]: 0 for nil, [ExitRefused] if the program

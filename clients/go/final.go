@@ -9,16 +9,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
-// Final passes each value on once, when it can no longer change. Put it before anything that acts on the result of a window or a join,
-// such as an alert.
+// Final delays each value until the value can no longer change, and then emits it once. Put Final before anything that acts on the
+// result of a window or a join, such as an alert.
 //
 // A result is provisional while records may still arrive that change it, for example because the clock has closed its window during
-// a pause. Final holds such a value for as long as necessary, and drops it if it is withdrawn. At the end of the input it passes on
-// all the values that it still holds. It stores values as state: [ValueStateDescriptor] lists the types that T may be.
+// a pause. Final holds such a value for as long as necessary, and drops it if it is withdrawn. At the end of the input, Final emits
+// all remaining values. It stores the delayed values as state: [ValueStateDescriptor] lists the types that T may be.
 func Final[T any](s *DataStream[T], uid string) *DataStream[T] { return FinalWithin(s, uid, 0) }
 
-// FinalWithin is like [Final], but holds a value for at most longestWait. If the result changes after that, its new version is passed on
-// too, and the job reports it. A longestWait of 0 means no limit.
+// FinalWithin is like [Final], but holds a value for at most longestWait. If the result changes after that, its new version is
+// emitted too, and the job reports the late change. A longestWait of 0 means no limit.
 func FinalWithin[T any](s *DataStream[T], uid string, longestWait time.Duration) *DataStream[T] {
 	s.stream.Graph.NeedsWithdrawals = true
 	codec := func(op *chain.Operator) (statecodec.Codec[T], error) {

@@ -55,8 +55,8 @@ type RichFunction interface {
 	Open(ctx RuntimeContext) error
 }
 
-// Closer is an optional interface for any function. Close is called at the end of each attempt, and after the call of Open with
-// which Execute learns the function's states.
+// Closer is an optional interface for any function. Close is called at the end of each attempt, and also after the extra call of
+// Open that Execute makes before it submits the job.
 type Closer interface {
 	Close() error
 }

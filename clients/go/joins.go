@@ -36,7 +36,7 @@ func WindowJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStrea
 type Interval struct{ Lower, Upper time.Duration }
 
 // IntervalJoin matches values that have the same key and whose timestamps differ by no more than the interval allows. A pair is
-// emitted as soon as both values have arrived. Each value is stored for as long as a match can still arrive.
+// emitted as soon as both values have arrived. Each value is stored until no match for it can arrive anymore.
 func IntervalJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStream[K, R], uid string, interval Interval, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	fn := window.NewIntervalJoin[K](left.keyed.Base.Graph, uid, interval.Lower, interval.Upper, join.pair)
 	return &DataStream[OUT]{window.AddJoin(left.keyed, right.keyed, uid, join.pair.Join == nil, fn)}

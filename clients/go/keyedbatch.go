@@ -25,8 +25,8 @@ func (b *KeyedBatch[T]) Values() []T { return b.batch.Values() }
 // Use makes the key of value i the current key. The function's states refer to that key until the next call of Use.
 func (b *KeyedBatch[T]) Use(i int) { b.batch.Use(i) }
 
-// ProcessBatch applies fn to the values of a keyed stream in batches, each with the values that were read together. After another
-// keyed operator in the same chain, each batch has one value. See [Map] for how functions are run.
+// ProcessBatch applies fn to the values of a keyed stream in batches. Each batch holds the values that were read together. After
+// another keyed operator in the same chain, each batch has one value. See [Map] for how functions are run.
 func ProcessBatch[K Key, IN, OUT any](s *KeyedStream[K, IN], uid string, fn KeyedBatchFunction[IN, OUT]) *DataStream[OUT] {
 	return &DataStream[OUT]{chain.Operate(s.keyed, uid, "KeyedBatchProcess", fn, func(fn KeyedBatchFunction[IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {
 		c, current := &chain.Collector[OUT]{Emit: out, Here: here}, new(KeyedBatch[IN])

@@ -25,7 +25,8 @@ func (c runtimeContext) MetricGroup() MetricGroup {
 	return MetricGroup{registry: &c.Runtime.Probe().Metrics, uid: c.UID}
 }
 
-// AddGroup returns a subgroup. Its name is the names of all enclosing groups and the given ones, joined by dots.
+// AddGroup returns a subgroup. The subgroup's name consists of the names of all enclosing groups followed by `names`, joined by
+// dots.
 func (g MetricGroup) AddGroup(names ...string) MetricGroup {
 	if g.group != "" {
 		names = append([]string{g.group}, names...)

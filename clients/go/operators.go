@@ -13,8 +13,9 @@ import (
 //
 //	unique := holdfast.Distinct(holdfast.KeyBy(events, Event.ID), "unique", 24*time.Hour)
 //
-// A dropped value also starts the ttl again. The other values are emitted when the watermark reaches their time, so the earliest value
-// wins, whatever the order of arrival. Values are stored as state: [ValueStateDescriptor] lists the types that T may be.
+// Even a dropped value restarts the ttl of its key. Values that are not dropped are emitted when the watermark reaches their time,
+// so the earliest value wins, whatever the order of arrival. Values are stored as state: [ValueStateDescriptor] lists the types
+// that T may be.
 func Distinct[K Key, T any](s *KeyedStream[K, T], uid string, ttl time.Duration) *DataStream[T] {
 	return addBuiltIn(s.keyed, uid, &builtIn[T, T]{
 		spec:   builtin.Spec{Name: "distinct", Properties: map[string]string{"ttl-ms": strconv.FormatInt(ttl.Milliseconds(), 10)}},

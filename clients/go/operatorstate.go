@@ -21,7 +21,7 @@ type OperatorListStateDescriptor[T any] struct {
 	Name string
 	// TypeVersion is the version of T. Increase it when T changes.
 	TypeVersion uint32
-	// Migrations convert values from older versions of T when they are read. They require a TypeVersion.
+	// Migrations convert values of older versions of T as the values are read. Migrations require a TypeVersion.
 	Migrations []Migration[T]
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // RecordErrorAction says what happens to a record when a deserializer, key selector, function or serializer returns an error or
-// panics. The actions are [Fail], [Retry], [Skip], [DeadLetter] and [DeadLetterTopic]. A window's result, a join's pair and a
-// timer each fail individually, like a record.
+// panics. The actions are [Fail], [Retry], [Skip], [DeadLetter] and [DeadLetterTopic]. A failure while processing a window result,
+// a joined pair or a timer is handled like the failure of one record.
 type RecordErrorAction struct{ action chain.ErrorAction }
 
 // Fail returns the default action for a failed record: the attempt ends, and the job restarts from a point before the record.

@@ -32,7 +32,7 @@ type ReducingStateDescriptor[T any] struct {
 	Reduce ReduceFunction[T]
 	// TypeVersion is the version of T. Increase it when T changes.
 	TypeVersion uint32
-	// Migrations convert values from older versions of T when they are read. They require a TypeVersion.
+	// Migrations convert values of older versions of T as the values are read. Migrations require a TypeVersion.
 	Migrations []Migration[T]
 	// TTL sets the time to live of the value, counted from the last Add. By default nothing expires.
 	TTL StateTTLConfig

@@ -19,12 +19,13 @@ type OutputMode int
 
 // The output modes of WithRestore.
 const (
-	// TakeOverEnded acts like TakeOver if the cluster knows that the old job has ended. Otherwise the new job is refused.
+	// TakeOverEnded acts like TakeOver if the cluster knows that the job that took the snapshot has ended. Otherwise the new job is
+	// refused.
 	TakeOverEnded OutputMode = iota
 	// TakeOver declares that the old job has ended, and closes its sinks. The old job's unpublished output from before the snapshot
 	// is published once, and its later output is dropped.
 	TakeOver
-	// Fork lets the old job continue. Between them, the two jobs publish the snapshot's output once.
+	// Fork lets the old job continue. The snapshot's unpublished output is still published only once, by one of the two jobs.
 	Fork
 )
 

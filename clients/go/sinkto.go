@@ -27,7 +27,7 @@ func SimpleStringSerializer(value string, r *sink.Record) error {
 // if the attempt fails, so only the guarantee sink.None is possible.
 //
 // A PostgreSQL sink with a key deletes the rows of results that are withdrawn. Files and tables without a key receive a provisional
-// result only once it is final, as if [FinalWithin] were applied with the job's max idle lag.
+// result only once it is final, as if [FinalWithin] were applied with pipeline.max-idle-lag as the longest wait.
 //
 // If the job uses event time, a record gets the timestamp of its value, unless the serializer sets one. A Kafka record whose
 // timestamp is negative or more than 50 minutes in the future gets the current time instead.

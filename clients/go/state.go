@@ -17,7 +17,7 @@ type ValueStateDescriptor[T any] struct {
 	Default T
 	// TypeVersion is the version of T. Increase it when T changes.
 	TypeVersion uint32
-	// Migrations convert values from older versions of T when they are read. They require a TypeVersion.
+	// Migrations convert values of older versions of T as the values are read. Migrations require a TypeVersion.
 	Migrations []Migration[T]
 	// TTL sets the time to live of a value. By default nothing expires.
 	TTL StateTTLConfig

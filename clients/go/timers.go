@@ -38,8 +38,8 @@ type TimerFunction[K Key, OUT any] interface {
 // milliseconds since 1970.
 //
 // A timer is identified by its key, time, name and clock; setting it again has no effect. Timers are part of checkpoints, and each
-// fires once. A timer whose time has already passed fires right after the current record or, in strict time, with the next
-// watermark.
+// fires once. A timer whose time has already passed fires right after the current record. In strict time, such a timer fires with
+// the next watermark.
 type TimerService struct{ timers *chain.TimerService }
 
 // Named returns a TimerService whose timers have the given name, so that OnTimer can tell them apart. The name must not contain a

@@ -64,8 +64,9 @@ func (w WatermarkStrategy[T]) WithWatermarkAlignment(group string, maxDrift time
 // By default the clock also closes windows, and records that arrive afterwards revise their results: see [Revision].
 func (e *StreamExecutionEnvironment) EnableStrictTime() { e.job.StrictTime = true }
 
-// SetMaxIdleLag sets how long closed windows are kept in case records still arrive from a partition that is silent while other
-// partitions deliver records. It sets pipeline.max-idle-lag, which is 5 minutes by default.
+// SetMaxIdleLag sets how long the state of closed windows is kept when one partition is silent while others deliver records. During
+// this time, records from the silent partition can still revise those windows. SetMaxIdleLag sets pipeline.max-idle-lag, which is 5
+// minutes by default.
 func (e *StreamExecutionEnvironment) SetMaxIdleLag(lag time.Duration) {
 	e.job.MaxIdleLag = lag
 	if lag < time.Millisecond {

@@ -26,7 +26,7 @@ type WindowResult[K Key, OUT any] struct {
 // result and replaces any earlier result of its window. There are no revisions in strict time: see
 // [StreamExecutionEnvironment.EnableStrictTime].
 type Revision struct {
-	// Replaces lists the sessions, emitted earlier, that have become part of a revised session.
+	// Replaces lists the previously emitted sessions that have been merged into this revised session.
 	Replaces []TimeWindow `json:"replaces,omitempty"`
 }
 

@@ -10,8 +10,8 @@ import (
 )
 
 func main() {
-	// A panic in a command's own goroutine prints one line. This setting also suppresses the stack trace of a panic in any other
-	// goroutine.
+	// For a panic in a command's own goroutine, the program prints one line instead of a stack trace. This setting suppresses the
+	// stack trace for all other goroutines too.
 	debug.SetTraceback("none")
 	os.Exit(int(cli.Main(os.Args[1:], os.Stdout, os.Stderr)))
 }

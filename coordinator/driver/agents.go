@@ -11,7 +11,8 @@ import (
 
 // Agents are non-voting members that join and leave freely. The leader keeps only soft state about them.
 
-// agentWatch tracks how long agents have been silent, and how long outdated agents alone have blocked a higher cluster version.
+// agentWatch tracks how long each agent has been silent. It also tracks how long outdated agents have been the only obstacle to
+// raising the cluster version.
 type agentWatch struct {
 	heard map[string]time.Time
 	held  time.Time // zero: nothing is held up
@@ -157,7 +158,7 @@ func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 	return out
 }
 
-// allBack reports whether every agent that a job's streams were displaced from has been back for at least the session timeout.
+// allBack reports whether every agent that a job's streams had to leave has been available again for at least the session timeout.
 // Without this wait, a rolling restart of the agents would restart a region once for each agent.
 func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool {
 	since := time.Time{}
@@ -179,7 +180,8 @@ func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool
 	return now.Sub(since) >= d.cfg.SessionTimeout
 }
 
-// agentNamed returns the agent that a stream belongs to, provided that the agent has reported since the stream left.
+// agentNamed returns the agent with the name in `was`, if that agent is available and has reported since the stream left it.
+// Otherwise it returns nil.
 func (d *Driver) agentNamed(now time.Time, view *coordinator.View, was beside) *internalv1.Node {
 	i := slices.IndexFunc(view.NodeRecords(), func(n *internalv1.Node) bool {
 		r := d.reports[n.NodeId]

@@ -99,8 +99,9 @@ func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) 
 	return c
 }
 
-// yieldTime is how long a periodic checkpoint waits for a savepoint request that was refused. The requester learns of a
-// checkpoint's end slightly later than the leader, so with back-to-back checkpoints the savepoint would otherwise never begin.
+// yieldTime is how long the next periodic checkpoint is delayed so that a refused savepoint request can be retried. The requester
+// learns of a checkpoint's end slightly later than the leader, so with back-to-back checkpoints the savepoint would otherwise never
+// begin.
 const yieldTime = time.Second
 
 // Yield records that a requested checkpoint could not start because the given one was pending. The job's next periodic
@@ -173,8 +174,8 @@ func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.Ope
 	return r.bySession[st.SessionId]
 }
 
-// goesOn reports whether a job may take periodic checkpoints: either all of its subtasks run, or the missing ones have had time to
-// return.
+// goesOn reports whether a job may take periodic checkpoints. It may if all of its subtasks are running. Otherwise it must have
+// waited for the session timeout, and the missing subtasks must have stand-ins (see coordinator.StandIns).
 func (d *Driver) goesOn(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) bool {
 	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		t.waitsSince = time.Time{}
@@ -209,8 +210,8 @@ func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job,
 // drainRetry is the minimum time between two checkpoints that a job takes for a stopping node.
 const drainRetry = time.Second
 
-// ReportedFor is how long an attempt that reports each of its records has to wait for a checkpoint. Per-record reporting is slow,
-// and a checkpoint ends the reporting.
+// ReportedFor is the longest interval between checkpoints while an attempt reports each record that it processes. Per-record
+// reporting is slow, and a checkpoint ends it.
 const ReportedFor = 30 * time.Second
 
 // anyReports reports whether any attempt of the job reports each record that it processes.

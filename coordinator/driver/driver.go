@@ -12,7 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// lookEvery is how often the driver looks for lost subtasks while no reports arrive. Only timeouts can change anything then.
+// lookEvery is how often the driver looks for lost subtasks while no reports arrive. Without a new report, a subtask can become
+// lost only through a timeout.
 const lookEvery = 100 * time.Millisecond
 
 // Config holds the leader's time limits. They decide only when work is reassigned, never who may write (invariant 1).
@@ -58,7 +59,7 @@ type Driver struct {
 	missing  map[string]time.Time  // when each session first went unreported
 	jobs     map[string]*jobTimers // by job id
 	there    map[string]*presence  // when each generation's processes were seen, by job id
-	quotasAt time.Time             // the time of the next check of the quotas
+	quotasAt time.Time             // the time of the next quota check
 	agents   agentWatch
 	spread   spread
 
@@ -79,7 +80,7 @@ type report struct {
 	full        []string                            // jobs whose buffered output calls for an early checkpoint
 	exited      []string                            // processes that a supervisor reported gone
 	inHand      map[string]*internalv1.RecordInHand // by session
-	stopped     []string                            // sessions that their clients closed on their own
+	stopped     []string                            // sessions that the client itself closed
 	lately      []string                            // slots that recently had a stream on this agent
 	memory      *internalv1.MemoryWarning           // nil: there is enough
 }
@@ -107,7 +108,8 @@ type jobTimers struct {
 	progress map[uint64]progress
 }
 
-// New returns the driver for a newly elected leader. Every recorded subtask gets one session timeout to be reported.
+// New returns the driver for a newly elected leader. The hosts get one session timeout to report each subtask that the log shows as
+// running.
 func New(cfg Config, now time.Time) *Driver {
 	// State that only an agent holds must be declared lost before the agent is removed.
 	cfg.AgentTimeout = max(cfg.AgentTimeout, cfg.SessionTimeout)

@@ -16,7 +16,8 @@ import (
 // takeOverPause is how long a candidate waits after a refused take-over.
 const takeOverPause = 500 * time.Millisecond
 
-// `generations` proposes the commands that advance candidates and that handle generations without processes.
+// `generations` proposes the commands that advance the take-overs of candidates, and the commands that handle generations without
+// processes.
 func (d *Driver) generations(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	if !view.Has(feature.TakeOver) {
 		return nil
@@ -111,8 +112,8 @@ func (d *Driver) mayBeWhole(now time.Time, view *coordinator.View, old, next *in
 	return d.whole(now.Add(d.cfg.NodeSilence-d.cfg.SessionTimeout), view, old, next)
 }
 
-// `attended` checks whether the active generation has a process. While the previous generation stands by, it also checks whether
-// the active generation is failing its trial.
+// `attended` proposes to record whether the active generation has a process, and when it began to run. If that generation is
+// failing its trial while the previous generation stands by, `attended` proposes a rollback.
 func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.Job) *internalv1.Command {
 	t := d.presenceOf(now, j.JobId)
 	gone := t.goneFor(now) >= d.cfg.Unattended
@@ -178,7 +179,7 @@ func (p *presence) goneFor(now time.Time) time.Duration {
 	return now.Sub(p.seen)
 }
 
-// presenceOf looks for the processes of a generation.
+// presenceOf checks whether a generation currently has processes, and returns its updated presence record.
 func (d *Driver) presenceOf(now time.Time, job string) *presence {
 	p := d.there[job]
 	if p == nil {

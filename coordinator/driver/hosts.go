@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// findLostHomes proposes to declare a node process lost if it has been silent for the session timeout and holds the only copy of
-// some state. The commands are ordered by the subtasks that own the state.
+// findLostHomes proposes to declare node processes lost. It selects those that hold the only copy of some state and have been
+// silent for the session timeout. The commands are ordered by the subtasks that own the state.
 func (d *Driver) findLostHomes(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	type process struct{ node, incarnation string }
 	through := map[process]uint64{}
@@ -56,9 +56,9 @@ func (d *Driver) unheard(now time.Time, node string) time.Duration {
 	return now.Sub(d.since)
 }
 
-// waitForOthers returns the processes that have lost some streams while the fate of their other streams is unknown. If attempts
-// report their records, the driver waits briefly for all streams, because any of them may have held the record that killed the
-// process.
+// waitForOthers returns the processes whose subtasks should not be marked as lost yet. These processes have lost some streams, but
+// the fate of their other streams is unknown. The driver waits briefly for those streams, because any of them may have held the
+// record that killed the process. It waits only if the job's attempts report their records.
 func (d *Driver) waitForOthers(now time.Time, j *internalv1.Job) map[string]bool {
 	if !anyReports(j) {
 		return nil
@@ -132,13 +132,14 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 	return out
 }
 
-// leftSilentHost reports whether an attempt has ended with a stream that its host cannot report on. A slot has one stream at a
-// time, so a slot with a stream on another node has left the host, and there is no need to wait for the session timeout.
+// leftSilentHost reports whether an attempt is known to have ended, even though its host is silent and cannot say so. That is the
+// case if the attempt cannot be resumed and its slot now has a stream on another node, since a slot has one stream at a time. The
+// driver then need not wait for the session timeout.
 func (d *Driver) leftSilentHost(now time.Time, ref coordinator.SubtaskRef) bool {
 	return d.unheard(now, ref.Subtask.NodeId) > d.cfg.NodeSilence && !coordinator.Resumable(ref) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
 }
 
-// isBack reports whether the slot that ran a subtask has a stream again, which shows that its process is alive.
+// isBack reports whether the slot that ran a subtask has a stream again, which shows that the slot's process is alive.
 func (d *Driver) isBack(now time.Time, j *internalv1.Job, st *internalv1.Subtask) bool {
 	for node, r := range d.reports {
 		if d.fresh(now, node) && slices.ContainsFunc(r.byJob[j.JobId], func(s *internalv1.OperatorStream) bool {

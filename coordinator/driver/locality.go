@@ -50,11 +50,12 @@ func (s *slots) nearFiles(view *coordinator.View, matches []match) {
 	}
 }
 
-// displacedSubtasks finds the subtask whose slot has left its host while the log still shows the subtask as running there. It
-// caches the running subtasks by job and slot.
+// displacedSubtasks indexes running subtasks by job and slot. It is used to find a subtask that the log still shows on one host,
+// although the subtask's slot has moved to another.
 type displacedSubtasks map[string]map[string]*internalv1.Subtask
 
-// `of` returns the subtask that a free stream's slot left behind on another node, or nil.
+// `of` takes a free stream on the given node, and returns the subtask that the log shows as running in the same slot on another
+// node. It returns nil if there is none.
 func (d displacedSubtasks) of(view *coordinator.View, s *internalv1.OperatorStream, node string) *internalv1.Subtask {
 	if j := view.JobRecord(s.JobId); j != nil && d[s.JobId] == nil {
 		d[s.JobId] = map[string]*internalv1.Subtask{}

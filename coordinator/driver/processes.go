@@ -10,11 +10,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxProcesses is how many processes fit into one generation of knownProcesses.
+// maxProcesses is the capacity of each of the two maps in knownProcesses.
 const maxProcesses = 4096
 
-// knownProcesses remembers processes by their ids, even after they have ended. When the young generation is full, it replaces the
-// old one. Hosts report live processes repeatedly, so those processes are never forgotten for long.
+// knownProcesses remembers processes by their ids, even after they have ended. It keeps a young map and an old map. When the young
+// map is full, it replaces the old one. Hosts report live processes repeatedly, so those processes are never forgotten for long.
 type knownProcesses struct {
 	young, old map[string]*holdfastv1.Process
 }

@@ -99,8 +99,8 @@ func hostOf(j *internalv1.Job, s *internalv1.Sink) string {
 	return ""
 }
 
-// outputAsks reports whether a host requests an early checkpoint, because a subtask's output since the last checkpoint fills half
-// of its buffer.
+// outputAsks reports whether a host requests an early checkpoint. A host does so when a subtask's output since the last checkpoint
+// fills half of the output buffer.
 func (d *Driver) outputAsks(now time.Time, j *internalv1.Job) bool {
 	if !d.some.full {
 		return false

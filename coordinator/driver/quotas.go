@@ -127,7 +127,8 @@ func (s *share) exceeded() *holdfastv1.Error {
 		text, bytesize.Format(s.Limit), remedy, coordinator.RaiseCommand(s.Usage)))
 }
 
-// settingToGrow names the setting that moves a job's state out of the log. A job has no limit of its own if it named no backend.
+// settingToGrow names the setting that the user should change to move a job's state out of the log. If the job named no backend,
+// its specification has no memory limit.
 func settingToGrow(spec *holdfastv1.JobSpec) string {
 	switch {
 	case spec.StateBackend.GetMemoryMaxSize() != 0 || spec.Checkpoint.GetDirectory() != "":

@@ -13,10 +13,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask that changes its process begins a new attempt. So does a subtask that changes its node while its attempt is bound to
-// its stream. The driver plans such moves for a periodic checkpoint. The subtasks pause at the checkpoint's barrier, and end when
-// the checkpoint completes (drain.go). Then their streams change nodes, and the subtasks are assigned as planned. So no attempt is
-// lost and no record is processed again.
+// Moving a subtask to another process begins a new attempt. So does moving it to another node, if the attempt cannot be resumed on
+// a new stream. The driver therefore schedules such moves for a periodic checkpoint. The subtasks pause at the checkpoint's
+// barrier, and end when the checkpoint completes (drain.go). Then their streams change nodes, and the subtasks are assigned as
+// planned. This way no attempt is lost and no record is processed again.
 
 const (
 	// watchEvery is how often the driver looks for new processes of a job.
@@ -24,8 +24,8 @@ const (
 	// askAgain is the delay before a stream that has not moved is asked a second time, because the answer to its host's report may
 	// have been lost.
 	askAgain = time.Second
-	// pauseSlack is the largest tolerated difference between the stream counts of two nodes. Beyond it, a job pauses even if the
-	// only gain is to spread its output or its exchange.
+	// pauseSlack is the largest tolerated difference between the stream counts of two nodes. Beyond it, the driver pauses a job to
+	// move streams, even if the move only spreads the load of the job's output or exchange.
 	pauseSlack = 8
 )
 
@@ -64,7 +64,8 @@ type place struct {
 	moves  bool
 }
 
-// followPlan notes that the checkpoint of a plan has completed, and drops a plan that was carried out or whose checkpoint failed.
+// followPlan updates the job's plan. It records when the plan's checkpoint completed. It drops the plan once the plan has been
+// carried out, or if the checkpoint failed.
 func (b *balance) followPlan(now time.Time, j *internalv1.Job) {
 	switch p := b.plan; {
 	case p == nil || j.Pending.GetId() == p.checkpoint:
@@ -137,8 +138,8 @@ func (d *Driver) places(now time.Time, j *internalv1.Job) (out []place) {
 	return slices.DeleteFunc(out, func(x place) bool { return fixed[x.Vertex.Region] })
 }
 
-// shareAmongProcesses moves subtasks to free streams until no process has two more subtasks than another process that could run
-// them. It balances the subtasks of each vertex first, because they have similar amounts of work.
+// shareAmongProcesses moves subtasks to free streams until the subtask counts of the processes that could run them differ by at
+// most one. It balances the subtasks of each vertex first, because they have similar amounts of work.
 func shareAmongProcesses(view *coordinator.View, j *internalv1.Job, places []place, standbys []standby) {
 	type share struct {
 		process string
@@ -242,8 +243,8 @@ func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balan
 	}
 }
 
-// ownSlack returns the largest imbalance that does not justify pausing this subtask. State on a state host weighs more than output
-// does, unless the move would pause a whole region.
+// ownSlack returns the largest difference in stream counts between nodes that does not justify pausing this subtask to move it. The
+// tolerance is low for a subtask whose state is on a state host, unless the move would pause a whole region.
 func ownSlack(x place) int {
 	if coordinator.OnHost(x.Job) && x.Vertex.Region == 0 {
 		return 1

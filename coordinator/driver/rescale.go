@@ -62,8 +62,8 @@ func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby
 	return out
 }
 
-// slotsOf returns how many slots a process will offer when the job has `need` subtasks. Older clients do not report whether their
-// slot count is fixed; the count is assumed to be fixed if they offer fewer slots than the job has subtasks.
+// slotsOf returns how many slots a process will offer when the job goes from `had` to `need` subtasks. Older clients do not report
+// whether their slot count is fixed. Their count is assumed to be fixed if they offer fewer than `had` slots.
 func slotsOf(streams []standby, had, need int) int {
 	switch n := streams[0].TaskSlots; {
 	case n == nil && len(streams) < had:

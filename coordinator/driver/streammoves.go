@@ -16,8 +16,9 @@ const (
 	// once, so that their new hosts do not load all states at the same time.
 	movesEvery = 500 * time.Millisecond
 	maxMoves   = 16
-	// moveTime is how long a stream counts as moved after it was asked to move; clients try the new node for five seconds. A stream
-	// that has not arrived by then could not reach the node. It is not asked again for stayTime, or until the set of nodes changes.
+	// moveTime is how long a stream may take to reach the node that it was asked to move to. Until then, the driver counts the
+	// stream as moved. Clients try the new node for five seconds, so a stream that has not arrived by then could not reach the
+	// node. Such a stream is not asked again for stayTime, or until the set of nodes changes.
 	moveTime = 7 * time.Second
 	stayTime = 10 * time.Minute
 )

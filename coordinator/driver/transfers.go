@@ -71,8 +71,8 @@ func (d *Driver) uploadsProceed(now time.Time, j *internalv1.Job, t *jobTimers, 
 // leastRestorePatience is the minimum time that a restore may go without progress, however short the checkpoint timeout is.
 const leastRestorePatience = time.Minute
 
-// stalledRestore proposes to end an attempt whose restore has made no progress for as long as the job would wait for checkpoints.
-// That is one checkpoint timeout, plus one more for each failed checkpoint that the job tolerates.
+// stalledRestore proposes to end an attempt whose restore has made no progress for too long. The limit is one checkpoint timeout,
+// plus one more for each failed checkpoint that the job tolerates.
 func (d *Driver) stalledRestore(now time.Time, j *internalv1.Job, t *jobTimers) (c *internalv1.Command) {
 	if !coordinator.OnHost(j) || !coordinator.CheckpointsEnabled(j) {
 		return nil

@@ -12,7 +12,8 @@ import (
 // This file applies the defaults that depend on the cluster or on earlier jobs (feature.AutoBackend). Throughout, `submitted` is
 // the specification as the program sent it, and `spec` is its normalized form.
 
-// manyKeyGroups is the max parallelism of a new job on rocksdb. Its 30 divisors let most parallelisms share the state evenly.
+// manyKeyGroups is the default max parallelism of a new job on rocksdb. The number has 30 divisors, so most parallelisms share the
+// state evenly.
 const manyKeyGroups = 720
 
 // namesBackend reports whether a program has chosen its backend. Setting a limit for the memory backend counts as choosing that
@@ -53,8 +54,8 @@ func ChooseBackend(spec, submitted, continued *holdfastv1.JobSpec, hasRocksDB bo
 	}
 }
 
-// KeyGroupsBeside returns the number of key groups for an operator that is added to existing ones. The new operator gets the same
-// default as they did, because the operators of a chain share their key groups.
+// KeyGroupsBeside returns the default number of key groups for an operator that is added to a job with the given operators. The new
+// operator gets the same default as the existing ones, because the operators of a chain share their key groups.
 func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
 	has := func(groups uint32) bool {
 		return slices.ContainsFunc(others, func(o *holdfastv1.Operator) bool { return o.GetMaxParallelism() == groups })
@@ -65,8 +66,8 @@ func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
 	return defaultMaxParallelism
 }
 
-// InheritKeyGroups gives each operator without a declared max parallelism the max parallelism that the operator had in the earlier
-// job. An operator that has more subtasks than that gets more key groups, and a later check then refuses its state.
+// InheritKeyGroups gives each operator without a declared max parallelism the value that it had in the earlier job. If the operator
+// now has more subtasks than that, its max parallelism is raised to match, and a later check refuses to restore its state.
 func InheritKeyGroups(spec, submitted *holdfastv1.JobSpec, was []*holdfastv1.Operator) {
 	for i, o := range spec.Operators {
 		if submitted.Operators[i].MaxParallelism != 0 {

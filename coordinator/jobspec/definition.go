@@ -74,9 +74,9 @@ func dropDefinitions(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepUndefined removes the withdrawal settings, or all window and join definitions, from a specification if that makes it equal to
-// the running job's specification. A process that reconnects after a cluster upgrade thus joins its job, instead of replacing the
-// job with a new version.
+// KeepUndefined lets a process that reconnects after a cluster upgrade join its running job, instead of replacing the job with a
+// new version. It removes the withdrawal settings, or all window and join definitions, from s if that makes s equal to the running
+// job's specification.
 func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	if coordinator.SameShape(s, running) {
 		return s
@@ -91,8 +91,9 @@ func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	return s
 }
 
-// DropUnrestored removes the states that a program declares only in order to convert them, unless the previous operators have them.
-// `dropped` lists the states that the program leaves behind, as in SubmitRequest.
+// DropUnrestored removes from s each state that is marked OnlyIfRestored but has nothing to restore. A program declares such a
+// state only to convert old data. `before` lists the previous job's operators. `dropped` lists the states that the program leaves
+// behind, as in SubmitRequest.
 func DropUnrestored(s *holdfastv1.JobSpec, before []*holdfastv1.Operator, dropped []string) {
 	restored := map[string]bool{}
 	for _, o := range before {
@@ -232,8 +233,8 @@ func describeWindows(w *holdfastv1.WindowDefinition) string {
 	return strings.Join(words, " ")
 }
 
-// IgnoresValues reports whether the type of a state may change because only the keys of its entries count. That holds for the unmatched
-// values of an interval join, which clients stored with different types before they shared one form.
+// IgnoresValues reports whether the type of a state may change because only the keys of its entries matter. That holds for the
+// "unmatched" state of an interval join, for which older clients used different value types.
 func IgnoresValues(was, now *holdfastv1.Operator, state string) bool {
 	return state == "unmatched" && was.GetDefinition() == nil && now.GetDefinition().GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN
 }

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// longInterval is the checkpoint interval at or above which an exactly-once sink may seem broken, because its output appears so
-// late.
+// longInterval is the checkpoint interval at or above which DelayedOutput warns the user. At such an interval, output appears so
+// late that an exactly-once sink may seem broken.
 const longInterval = 30 * time.Second
 
 // DelayedOutput returns a note for each exactly-once sink of a job whose checkpoints are far apart.

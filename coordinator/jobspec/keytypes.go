@@ -19,9 +19,9 @@ func dropKeyTypes(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepKeyTypes copies the running job's key types into a specification, if nothing else differs and no declared type contradicts a
-// type that the job declares or has seen. Not every client knows its key types, and programs with different clients may run the
-// same job.
+// KeepKeyTypes copies the running job's key types into s, because not every client knows its key types, and programs with different
+// clients may run the same job. It does nothing if the specifications differ in any other way, or if a key type in s contradicts
+// one that the running job declares or has seen.
 func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	a, b := proto.CloneOf(s), proto.CloneOf(running)
 	dropKeyTypes(a)
@@ -53,7 +53,8 @@ func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 // KeyType returns the type of an operator's keys, or "" if it is not known.
 func KeyType(o *holdfastv1.Operator) string { return coordinator.DeclaredKeyType(o) }
 
-// SameKeys reports whether keys of one type find the state stored under keys of another. A string and its bytes are the same key.
+// SameKeys reports whether state that was stored under keys of one type can be found with keys of the other type. A string and its
+// bytes are the same key.
 func SameKeys(a, b string) bool {
 	text := func(t string) bool { return t == "string" || t == "bytes" }
 	return a == b || text(a) && text(b)

@@ -18,7 +18,7 @@ import (
 // Bounds and defaults of a job specification.
 const (
 	defaultMaxParallelism = 128
-	// longestMs stands for "never". Longer durations are capped at this value.
+	// longestMs is the longest duration in a specification, and stands for "never". Longer durations are capped at this value.
 	longestMs        = 10 * 365 * 24 * 3_600_000
 	defaultTimeoutMs = 600_000
 	minIntervalMs    = 10

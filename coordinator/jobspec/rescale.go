@@ -55,7 +55,7 @@ func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.Paralleli
 func (j Running) wanted(declared *holdfastv1.JobSpec, uid string) (map[string]bool, *holdfastv1.Error) {
 	groups, wanted := coordinator.ScaleGroups(declared.Operators), map[string]bool{}
 	var uids []string
-	common := uint32(0) // older clients do not mark operators that set their own parallelism; assume that those which differ do
+	common := uint32(0) // older clients do not mark an explicit parallelism, so treat any that differs from the common one as explicit
 	for _, o := range declared.Operators {
 		uids = append(uids, o.Uid)
 		own := slices.Contains(j.Own, o.Uid)

@@ -50,7 +50,7 @@ const (
 	maxPropertyBytes = 16 << 10
 )
 
-// CheckPublished reports whether the hosts could publish to a sink that was redirected.
+// CheckPublished returns an error if the hosts could not publish to a redirected sink with the given specification.
 func CheckPublished(k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	return checkPublished(&holdfastv1.Operator{Sink: k}, "topics")
 }

@@ -10,8 +10,8 @@ import (
 // `every` is the pause between two polls.
 const every = 2 * time.Millisecond
 
-// Until polls until `ok` returns true, for at most `patience`. On timeout it fails the test, and reports what was awaited and what
-// was found.
+// Until polls until `ok` returns true, for at most `patience`. On timeout it fails the test with a message that names `what`, and
+// logs the result of each `instead` function, which describes the actual state.
 func Until(t testing.TB, patience time.Duration, what string, ok func() bool, instead ...func() string) {
 	t.Helper()
 	tick := time.NewTicker(every)

@@ -8,7 +8,7 @@ type Account struct {
 	b   *Budget
 	job string
 	use Use
-	// `kept` is set if the memory stays in use when the job is suspended.
+	// `kept` is set if the memory stays in use while the job is suspended.
 	kept bool
 
 	needed, cached, buffered atomic.Int64
@@ -55,7 +55,7 @@ func (a *Account) Set(bytes int64) {
 	}
 }
 
-// Err returns an *Excess once the job must stop. The holder must not grow any further then.
+// Err returns an *Excess once the job must stop. From then on, the holder must not take more memory.
 func (a *Account) Err() error {
 	if a == nil {
 		return nil
@@ -70,8 +70,8 @@ func (a *Account) Err() error {
 const leastRoom = 256 << 10
 
 // Room returns how many bytes a cache may hold now, at most `wanted`. Caches share a quarter of the budget, and less when jobs need
-// more than three quarters. While there is room, any cache may grow. When there is none, caches that hold more than an equal share
-// must shrink.
+// more than three quarters. While that shared part has room, any cache may grow. When it is full, caches that hold more than an
+// equal share must shrink.
 func (a *Account) Room(wanted int64) int64 {
 	if a == nil || a.closed {
 		return wanted
@@ -85,7 +85,8 @@ func (a *Account) Room(wanted int64) int64 {
 	return a.room
 }
 
-// SetRunning records whether the job of an account from OpenKept is running. When the job runs again, its earlier excess is cleared.
+// SetRunning records whether the account's job is running. It is meant for accounts from OpenKept. When the job runs again, its
+// earlier Excess is cleared.
 func (a *Account) SetRunning(running bool) {
 	if a == nil {
 		return

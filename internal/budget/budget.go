@@ -36,7 +36,7 @@ const (
 	LargeRecords  Use = "large records"
 )
 
-// WarnPercent is the share of a budget or quota from which users are warned.
+// WarnPercent is the percentage of a budget or quota that may be used before users get a warning.
 const WarnPercent = 80
 
 // Budget is the memory that the jobs of one node may use together. It is safe for concurrent use.

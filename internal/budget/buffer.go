@@ -6,15 +6,18 @@ import (
 	"time"
 )
 
-// LargeRecord is the record size at which a reader has to wait for memory with Await.
+// LargeRecord is the threshold for large records. Before a reader holds a record of this size or more, it must wait for memory with
+// Await.
 const LargeRecord = 512 << 10
 
-// turnPatience is how long a reader waits for its turn while the reader that has the turn makes no progress.
+// turnPatience is how long a reader waits for its turn to hold large records while the reader that has the turn makes no progress.
+// After that, Await fails.
 const turnPatience = 5 * time.Minute
 
 // buffers is the part of a budget that readers and publishers share.
 type buffers struct {
-	// `turn` is a semaphore. The holder that has the turn may exceed the share for large records.
+	// `turn` is a semaphore. Only the holder that has acquired it may exceed the part of the budget that is set aside for large
+	// records.
 	turn chan struct{}
 
 	// mu guards the following fields, and all holders and their buffers. It is taken before the budget's lock.
@@ -85,14 +88,14 @@ func (u *Buffer) Fit(least, wanted int64) int64 {
 	return bytes
 }
 
-// Await blocks until the buffer may use the given number of bytes for a large record. Such records share an eighth of the budget. A
-// holder that needs more waits for its turn, and keeps the turn until it holds no large record. With the turn it never waits, so
-// holders cannot deadlock.
+// Await blocks until the buffer may use the given number of bytes for a large record. Large records share an eighth of the budget.
+// Only one holder at a time may exceed that share, so a holder that needs more waits for its turn. The holder keeps the turn until
+// it holds no large record, and never waits while it has the turn, so holders cannot deadlock.
 //
 // # Errors
 //
-// Await returns an *Excess if the record needs more memory than jobs leave free, or if the turn does not come. The node then
-// suspends the holder's job. Any other error comes from the holder's context.
+// Await returns an *Excess if the record needs more memory than jobs leave free, or if the wait for the turn times out. The node
+// then suspends the holder's job. Any other error comes from the holder's context.
 func (u *Buffer) Await(bytes int64) error {
 	if u == nil {
 		return nil
@@ -180,7 +183,7 @@ func (h *holder) change(fitted, awaited int64) {
 	}
 }
 
-// takeTurn waits for the turn. The caller holds the lock, which is released in the meantime.
+// takeTurn waits for the turn. The caller holds the lock, which is released during the wait.
 func (h *holder) takeTurn(bytes int64) error {
 	p := &h.account.b.buffers
 	for !h.hasTurn {
@@ -205,7 +208,7 @@ func (h *holder) takeTurn(bytes int64) error {
 	return nil
 }
 
-// `refuse` stops the holder's own job.
+// `refuse` denies a request for a large record. It stops the holder's job, and returns the *Excess.
 func (h *holder) refuse(bytes int64, waited bool) error {
 	b := h.account.b
 	e := &Excess{Job: h.account.job, Node: b.node, Use: LargeRecords, Bytes: bytes, Limit: b.limit, waited: waited}

@@ -8,7 +8,8 @@ type Excess struct {
 	// Use names what the job needs the most memory for. Bytes is the job's total need, and Limit is the size of the budget.
 	Use          Use
 	Bytes, Limit int64
-	// `waited` is set if a large record would fit, but its turn has not come.
+	// `waited` is set if a large record would fit, but its reader timed out waiting for other readers to release their large
+	// records.
 	waited bool
 }
 
@@ -55,9 +56,10 @@ func (b *Budget) Excesses() []*Excess {
 	return found
 }
 
-// Allowance returns how many bytes of `limit` the running jobs may use together while suspended jobs keep their memory. A job is
-// suspended when it has filled the limit, so the memory that it keeps would otherwise stop all other jobs. Each suspended job
-// therefore raises the limit halfway to 125 %. The running jobs get that increase even if the suspended ones have overshot.
+// Allowance returns how many bytes the running jobs may use together under `limit`, given that suspended jobs still hold `held`
+// bytes. A job is suspended when it has filled the limit, so the memory that it keeps would stop all other jobs if the limit stayed
+// the same. Each suspended job therefore raises the limit by half of the remaining distance to 125 %. The running jobs get at least
+// the latest increase, even if the suspended jobs have overshot.
 func Allowance(limit, held int64, suspended int) int64 {
 	left := limit / 4 >> min(suspended, 62)
 	if suspended == 0 {

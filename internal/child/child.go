@@ -28,8 +28,8 @@ type Command struct {
 	Stderr *os.File
 }
 
-// spawner starts children from one thread that never ends: the kernel sends a
-// parent-death signal when the thread that forked ends, not the process.
+// spawner returns a channel whose functions run on one thread that never ends. Children are started there, because the kernel sends
+// the parent-death signal when the forking thread ends, not when its process ends.
 var spawner = sync.OnceValue(func() chan<- func() {
 	work := make(chan func())
 	go func() {

@@ -15,7 +15,7 @@ import (
 // Conflict describes a value that is invalid, by itself or together with another one.
 type Conflict struct {
 	Key string
-	// With is the other key, or empty.
+	// With names the other key in the conflict. It is empty if the value is invalid by itself.
 	With    string
 	Message string
 	// Needs names a key that must be set before the conflict can be decided.
@@ -135,7 +135,8 @@ func (n Node) addresses() []Conflict {
 	return out
 }
 
-// `conflicts` reports the files that are missing although related files are set. Their content is checked when the node starts.
+// `conflicts` reports the TLS file settings that are missing although related ones are set. The content of the files is checked
+// when the node starts.
 func (t TLS) conflicts() []Conflict {
 	type setting struct{ key, file string }
 	cert, key, ca := setting{"tls.client.cert-file", t.Client.CertFile}, setting{"tls.client.key-file", t.Client.KeyFile}, setting{"tls.client.ca-file", t.Client.CAFile}

@@ -10,7 +10,7 @@
 //   - `syntax` is "directory" for the URL of a directory, or "join" for true, false or a list of addresses
 //   - `min` and `max` are the bounds, and `why` explains the maximum; `zero` allows 0 below the minimum; `nearest` replaces a
 //     value beyond a bound with that bound, because Flink accepts the value and no result depends on the difference
-//   - `group` is the title of the keys from here to the next group
+//   - `group` starts a titled group of keys, which extends to the next `group` tag
 //   - `own` marks a key whose value differs from node to node
 //   - `since` is the version that introduced the key, unless that is the first release
 //   - `about` describes the key, and its first sentence is the help of the flag; `secret` hides the value
@@ -104,10 +104,10 @@ type TLSPeer struct {
 type State struct {
 	Directory string          `key:"state.directory" group:"Storage" derived:"the subdirectory state of data-dir" own:"true" about:"Directory for the working state of state backends. It is kept in the subdirectory holdfast-state. Only copies of checkpoint files survive a restart there, and they may be lost without harm. Each node needs its own."`
 	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/deployment.md."`
-	// DiskMaxSize is 0 if the limit is to be derived from the free disk space.
+	// DiskMaxSize limits the disk space for the files of jobs. If it is 0, the limit is derived from the free disk space.
 	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/operations.md."`
 	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Standby copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/large-state.md."`
-	// MemoryBudget is 0 if the budget is to be derived from the Go heap size.
+	// MemoryBudget limits the memory that jobs may use on the node. If it is 0, the budget is derived from the Go heap size.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
 	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"Time for which the state of a job that was cancelled or has failed can still be had. See docs/savepoints.md. 0 s: it is deleted at once."`
 	// TransferThreads is an option of the rocksdb backend. Its key has the same name as in Flink.

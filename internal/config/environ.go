@@ -9,7 +9,7 @@ import (
 // variablePrefix is the prefix of all environment variables.
 const variablePrefix = "HOLDFAST_"
 
-// FileVariable names the configuration file.
+// FileVariable is the environment variable that names the configuration file.
 const FileVariable = variablePrefix + "CONFIG"
 
 // SecretPrefix starts the names of the environment variables that sink properties may refer to as ${env:NAME}. A node reveals no others.
@@ -48,9 +48,8 @@ var reserved = []struct{ Name, About string }{
 	{Name: "HOLDFAST_TOOLS_CACHE"},
 }
 
-// foreignRE matches variables that are neither keys nor misspelled ones: those
-// of tests, and those that Kubernetes sets in every pod of a namespace that has
-// a service named holdfast or holdfast-something.
+// foreignRE matches HOLDFAST_ variables that must not be reported as misspelled keys. Some belong to tests. Kubernetes sets the
+// others in every pod of a namespace that has a service named holdfast or holdfast-something.
 var foreignRE = regexp.MustCompile(`^HOLDFAST_(TEST_.*|.*_TEST_CHILD|CONFORMANCE(_RESULTS)?|PLANTED_BUG|(.*_)?SERVICE_(HOST|PORT)(_.*)?|(.*_)?PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
 
 func isReserved(name string) bool {

@@ -19,10 +19,11 @@ import (
 // maxFileBytes limits the size of a configuration file. A larger file is certainly not a configuration.
 const maxFileBytes = 1 << 20
 
-// manyProblems is the number of problems at which suggestions stop, because such a file is probably not a configuration at all.
+// manyProblems is the number of problems after which unknown keys no longer get spelling suggestions. A file with that many
+// problems is probably not a configuration at all.
 const manyProblems = 100
 
-// entry is one value as its source gives it.
+// entry is the unparsed value of one key, with the source that it came from.
 type entry struct {
 	key     *Key
 	spelled string
@@ -113,8 +114,7 @@ func parseFile(name string, data []byte) *file {
 	return f
 }
 
-// plainText converts a file's text to UTF-8. It also accepts UTF-16, which editors and shells on Windows write under the name
-// Unicode.
+// plainText converts a file's text to UTF-8. It also accepts UTF-16, which editors and shells on Windows call "Unicode".
 func plainText(data []byte) []byte {
 	var order binary.ByteOrder
 	switch {
@@ -132,8 +132,8 @@ func plainText(data []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// ignoredLineRE matches a line of a flat file. Flink 1.x takes everything after the colon as the value, even if it is not valid
-// YAML.
+// ignoredLineRE matches a "key: value" line without nesting. Flink 1.x takes everything after the colon as the value, even if that
+// text is not valid YAML.
 var ignoredLineRE = regexp.MustCompile(`^([\w$][\w$.-]*):[ \t]+(\S.*)`)
 
 // `retry` parses an invalid YAML file again without the lines of keys that have no effect, and reports whether the rest is valid.
@@ -246,7 +246,7 @@ func (f *file) mapping(n *yaml.Node, prefix string) {
 	}
 }
 
-// isFamily reports whether keys with that prefix exist, here or in Flink.
+// isFamily reports whether any Holdfast or Flink key is nested below the given name.
 func isFamily(name string) bool {
 	for spelling := range bySpelling() {
 		if strings.HasPrefix(spelling, name+".") {

@@ -22,7 +22,7 @@ type flinkTable struct {
 	Ignored map[string]string `json:"ignored"`
 	// Refused lists the keys that must not be ignored, because that would change a result or who may read data.
 	Refused map[string]refusal `json:"refused"`
-	// Values maps the other spellings that Flink accepts for a word to that word.
+	// Values maps each alternative spelling that Flink accepts for a value to the standard spelling.
 	Values map[string]string `json:"values"`
 }
 
@@ -48,7 +48,7 @@ func find[T any](table map[string]T, key string) (found T, length int) {
 	}
 	for pattern, entry := range table {
 		begin, all := strings.CutSuffix(pattern, "*")
-		// Also match the family's own name, which some of its keys used in earlier versions of Flink.
+		// Also match the prefix itself without its final dot, because earlier versions of Flink used some prefixes as keys.
 		if all && len(begin) > length && strings.HasPrefix(key+".", begin) {
 			found, length = entry, len(begin)
 		}

@@ -46,7 +46,7 @@ type Key struct {
 	// Secret values are never shown.
 	Secret bool
 
-	// Open describes what else the text may name besides Values, or is empty.
+	// Open describes the names that are allowed in addition to Values. It is empty if only Values are allowed.
 	Open string
 
 	why    string
@@ -127,7 +127,7 @@ func Variable(key string) string {
 	return variablePrefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
 }
 
-// keysOf collects the fields with a key, in order.
+// keysOf collects the fields of t that have a `key` tag, in declaration order.
 func keysOf(t reflect.Type, index []int) []*Key {
 	var out []*Key
 	for i := range t.NumField() {

@@ -18,7 +18,8 @@ const (
 	// ForProgram reads the configuration for an operator process. Only job keys are taken from the environment. An unknown variable is only a
 	// warning, because the process may belong to somebody who knows nothing about the cluster.
 	ForProgram
-	// ForCheck checks a file by itself, which may leave each node's own settings to flags.
+	// ForCheck checks a file without the other sources. The file may omit the settings that differ from node to node, because flags
+	// can supply them.
 	ForCheck
 )
 

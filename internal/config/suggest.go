@@ -16,7 +16,8 @@ func nearest(written string, candidates []string) string {
 	return spelling.EndingIn(ending, candidates)
 }
 
-// longestKey limits the length of text that is compared with the keys, because a line of garbage is not a misspelling.
+// longestKey is the maximum length of a name that is treated as a misspelled key. A longer name gets no suggestion, and is
+// shortened in messages.
 const longestKey = 100
 
 func didYouMean(written string, candidates []string) string {

@@ -135,7 +135,7 @@ func readJoin(text string) (string, error) {
 	return strings.Join(out, ","), nil
 }
 
-// openRE matches the names of backend factories (stateserver/backend).
+// openRE matches the names that a key with an `open` tag accepts. These are the names of backend factories (stateserver/backend).
 var openRE = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
 // directorySchemes lists the allowed schemes of directories. s3a and s3p are the names that Flink's plugins use for s3.
@@ -163,7 +163,7 @@ func either(words []string) string {
 // boundsError is a value beyond a bound of its key.
 type boundsError struct {
 	message string
-	// `bound` is the nearest allowed value, if the key uses that value instead of failing.
+	// `bound` is the nearest allowed value. It is set only for keys that replace an out-of-range value instead of failing.
 	bound reflect.Value
 	above bool
 }

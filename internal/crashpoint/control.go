@@ -33,7 +33,7 @@ const (
 	Stop Action = "stop"
 )
 
-// Order is an action to be taken once at a point.
+// Order tells processes to take an action, once, at a crash point.
 type Order struct {
 	Point  Point  `json:"point"`
 	Action Action `json:"action"`
@@ -121,7 +121,8 @@ func (c *Control) Followed(p Point) (m Meeting, ok bool, err error) {
 	return m, ok, err
 }
 
-// `meet` records a hit, and takes the order for that point if there is one. The record must be visible before the process acts.
+// `meet` records that a process has reached point p. If an order is due at this hit, `meet` removes the order and returns its
+// action. The record must be visible before the process acts.
 func (c *Control) meet(p Point, pid int) (m Meeting, err error) {
 	err = c.locked(func() error {
 		o, err := c.read(p)

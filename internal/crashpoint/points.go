@@ -12,11 +12,11 @@ const (
 	BeginCommitted Point = "leader-begin-committed"
 	// BarrierSent: the barrier is on its way to the operator.
 	BarrierSent Point = "host-barrier-sent"
-	// BarrierReceived: the operator has the barrier, and has not made the cut.
+	// BarrierReceived: the operator has the barrier, and has not yet cut its state for the checkpoint.
 	BarrierReceived Point = "operator-barrier-received"
-	// Sealed: the operator has made the cut, and the host does not know that yet.
+	// Sealed: the operator has cut its state for the checkpoint, and the host does not know that yet.
 	Sealed Point = "operator-sealed"
-	// BarrierPassed: the host has learned of the cut.
+	// BarrierPassed: the host has learned that the operator has cut its state for the checkpoint.
 	BarrierPassed Point = "host-barrier-passed"
 	// OutputSafe: the sinks have confirmed all output before the cut, and CheckpointReady has not been sent yet. After a crash here
 	// the output is written again, unless the guarantee forbids it.
@@ -29,15 +29,15 @@ const (
 	UploadDone Point = "host-upload-done"
 	// AckSent: the ack is on its way to the log.
 	AckSent Point = "host-ack-sent"
-	// AckApplied: the leader has applied an ack that another node proposed, but has not answered yet. If it was the last one, the
-	// checkpoint is completed.
+	// AckApplied: the leader has applied an ack that another node proposed, but has not answered yet. If that ack was the last one,
+	// the checkpoint is completed.
 	AckApplied Point = "leader-ack-applied"
 	// AckAnswered: the host knows that its ack was accepted.
 	AckAnswered Point = "host-ack-answered"
 	// CompleteApplied: the host has applied COMPLETED, and has not notified the operator.
 	CompleteApplied Point = "host-complete-applied"
-	// CompleteReceived: the operator knows that the checkpoint is completed, and has
-	// committed no offsets for display.
+	// CompleteReceived: the operator knows that the checkpoint is completed, and has not yet committed the offsets that monitoring
+	// tools display.
 	CompleteReceived Point = "operator-complete-received"
 )
 

@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	// Copies of checkpoint files are downloaded until sparePercent of the allowance is used, and evicted until the use falls to
-	// evictPercent.
+	// sparePercent and evictPercent govern the local copies of checkpoint files. Copies are downloaded only until sparePercent of
+	// the allowance is used. An eviction removes copies until the use falls to evictPercent.
 	sparePercent, evictPercent = 65, 70
-	// warnPercent is the share of the allowance at which copies are evicted. A warning follows if that is not enough.
+	// warnPercent is the share of the allowance at which the eviction of copies begins. A warning follows if eviction does not free
+	// enough space.
 	warnPercent = 80
 	// stopPercent is the share at which the largest job is stopped. The remaining space lets the other jobs work until that job's
 	// files are gone.
@@ -28,8 +29,8 @@ var ErrFull = errors.New("the disk space for jobs on this node is used up")
 
 // Config describes the directory that a Guard watches.
 type Config struct {
-	// Dir is the directory that holds the files of jobs. An entry two levels below Dir belongs to a subtask's job if the entry's
-	// name begins with that subtask's id and a dash.
+	// Dir is the directory that holds the files of jobs. If the name of an entry two levels below Dir begins with a subtask's id
+	// and a dash, the entry belongs to that subtask's job.
 	Dir string
 	// Limit limits the total size of the files below Dir. If it is 0, only the file system's size limits them.
 	Limit int64
@@ -121,8 +122,8 @@ func (g *Guard) largest(match func(job string) bool) (largest string) {
 
 func anyJob(string) bool { return true }
 
-// tooMuch reports whether adding n bytes would push the files of jobs, excluding temporary files, past the mark at which the
-// largest job is stopped. The caller holds mu.
+// tooMuch reports whether adding n bytes would push the files of jobs, excluding temporary files, past stopPercent of the
+// allowance. The caller holds mu.
 func (g *Guard) tooMuch(n int64) bool { return g.used-g.byJob[""]+n > g.share(stopPercent) }
 
 // `fits` reports whether a job may write n bytes now. The caller holds mu.
@@ -171,7 +172,7 @@ func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	// The first measurement may have begun before this call, and so without evicting anything.
+	// Wait for up to two measurements. The first one may have begun before this call, and so may have evicted nothing.
 	for tries := 0; g.used+int64(n) > g.share(stopPercent); tries++ {
 		if tries == 2 {
 			return fmt.Errorf("%w: %d MiB of %d MiB in %s; free some space there, or raise state.disk.max-size", ErrFull, g.used>>20, g.allowance>>20, g.cfg.Dir)
@@ -185,7 +186,7 @@ func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
 	return nil
 }
 
-// Spare counts n bytes of an optional copy. It returns false if the space should be left to jobs.
+// Spare counts n bytes for an optional local copy of a checkpoint file. It returns false if the space should be left to jobs.
 func (g *Guard) Spare(n int64) bool {
 	if g == nil {
 		return true

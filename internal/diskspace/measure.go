@@ -21,7 +21,7 @@ type Usage struct {
 	Limited bool
 	// ByJob holds the number of bytes that each job uses.
 	ByJob map[string]int64
-	// Largest is the job with the most bytes, if all files together take more than 80 % of the allowance.
+	// Largest is the job with the most bytes. It is set only if all files together take more than 80 % of the allowance.
 	Largest string
 	// Suspend is the job that must be suspended, if any.
 	Suspend string

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// sizeUnits are Flink's labels, the smallest unit first. All are powers of
+// sizeUnits lists Flink's unit labels, smallest unit first. All are powers of
 // 1024. The second label of each is the one that Size.String writes.
 var sizeUnits = []struct {
 	shift  uint

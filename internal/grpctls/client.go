@@ -122,8 +122,8 @@ func (c *Client) Credentials() *Credentials {
 	return &Credentials{TransportCredentials: insecure.NewCredentials(), client: c, info: &info, refusal: &atomic.Pointer[error]{}}
 }
 
-// For returns the credentials for one connection to an address. A Unix socket (unix:PATH) needs no TLS, and has no host name to verify. If a
-// server name is set, TLS is used there too, as nodes of the first release demand.
+// For returns the credentials for one connection to an address. A Unix socket (unix:PATH) needs no TLS, and has no host name to
+// verify. If a server name is set, however, TLS is used on Unix sockets too, because nodes of the first release require it.
 func (c *Client) For(address string) *Credentials {
 	if c != nil && c.serverName == "" && strings.HasPrefix(address, "unix:") {
 		return (&Client{}).Credentials()

@@ -95,8 +95,9 @@ func (s *server) Clone() credentials.TransportCredentials {
 	return &server{s.TransportCredentials.Clone(), s.log}
 }
 
-// heldConn ignores Close while it is held, because gRPC would close the connection before the peer has learned the reason. The
-// caller closes the connection after a failed handshake. Bytes read meanwhile are kept, since they may turn out not to be TLS.
+// heldConn keeps a connection open during the TLS handshake. When a handshake fails, gRPC closes the connection before the peer can
+// learn why. While `hold` is set, heldConn therefore ignores Close, and the caller must close the connection after a failure. It
+// also saves the bytes that it reads in `seen`, because they may turn out not to be TLS.
 type heldConn struct {
 	net.Conn
 	hold atomic.Bool
@@ -127,9 +128,9 @@ const needsTLS = "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/security
 func NeedsTLS(err error) bool { return err != nil && strings.Contains(err.Error(), needsTLS) }
 
 // sayGoodbye tells a client that speaks HTTP/2 without TLS what is wrong, by sending a GOAWAY with INADEQUATE_SECURITY (RFC 9113,
-// 6.8 and 7). It first waits for a call, because a client without a call reports only that the connection is closing. It names the
-// highest possible stream, because a call that counts as not received would be retried. The connection never reaches the node's
-// services.
+// 6.8 and 7). sayGoodbye first waits for an RPC, because a client without a pending RPC reports only that the connection is
+// closing. The GOAWAY names the highest possible stream id, because the client would retry an RPC that counts as not received. The
+// connection never reaches the node's services.
 func sayGoodbye(raw net.Conn, seen []byte) {
 	if raw.SetDeadline(time.Now().Add(lingerFor)) != nil {
 		return

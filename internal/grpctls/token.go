@@ -22,7 +22,7 @@ const (
 	TokenFileVariable = "HOLDFAST_TOKEN_FILE"
 )
 
-// maxTokenBytes is half of a node's limit for headers.
+// maxTokenBytes is the maximum size of a token. It is half of a node's limit for headers.
 const maxTokenBytes = 32 << 10
 
 // Token says where a client's token comes from. If Value and File are empty, the client has none.
@@ -127,7 +127,8 @@ func onThisMachine(address string) bool {
 	return strings.HasPrefix(address, "unix:") || err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
-// notSent returns the error for a token that was withheld. It is permanent, like a node's refusal.
+// notSent returns the error for a token that the client refused to send in plaintext. The error is permanent, like a node's
+// refusal.
 func notSent(address string) error {
 	st := status.Newf(codes.Unauthenticated, "the token is not sent to %s, because the connection has no TLS and may leave this machine; set %s", address, CAVariable)
 	if detailed, err := st.WithDetails(&errdetails.ErrorInfo{Reason: "UNAUTHENTICATED", Domain: "holdfast", Metadata: map[string]string{"outcome": "final"}}); err == nil {

@@ -22,8 +22,9 @@ const countable = true
 // childVariable tells a test binary that it is the one whose instructions are counted.
 const childVariable = "HOLDFAST_TEST_INSTRUCTIONS"
 
-// childEnv turns off the sources of variation in the child. Garbage collection, preemption and heap sampling differ between runs.
-// The CPU features differ between processors, and each has its own variant of copying and clearing memory.
+// childEnv is the environment of the child process. It turns off everything that makes instruction counts vary. Garbage collection,
+// preemption and heap sampling differ between runs. CPU features differ between processors, and select different code for copying
+// and clearing memory.
 var childEnv = []string{
 	childVariable + "=1", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=off",
 	"GODEBUG=asyncpreemptoff=1,memprofilerate=0,cpu.erms=off,cpu.fsrm=off,cpu.avx=off,cpu.avx2=off,cpu.avx512f=off",
@@ -41,9 +42,9 @@ func stop() {
 	_, _, _ = syscall.RawSyscall(unix.SYS_TGKILL, uintptr(os.Getpid()), uintptr(unix.Gettid()), uintptr(mark))
 }
 
-// `count` runs the named test again in a child process, and counts the instructions of the marking thread from one mark to the
-// next. It returns the count of the cheapest batch, because now and then a batch needs more memory than the others, or receives a
-// message.
+// `count` runs the named test again in a child process, which signals the start and the end of each batch. `count` counts the
+// instructions that the signalling thread executes in between. It returns the count of the cheapest batch, because now and then a
+// batch needs more memory than the others, or receives a message.
 func count(test string, profiled bool) (best steps, err error) {
 	done := make(chan struct{})
 	go func() {
@@ -243,8 +244,8 @@ func (c child) threads() (tids []int, err error) {
 }
 
 // freezeOthers stops all threads except `but`. Only that thread may run Go code (GOMAXPROCS), so the others are waiting anyway,
-// except for the runtime's monitor, which would occasionally preempt it. The others are stopped while they wait in the kernel, and
-// so hold no lock.
+// except for the runtime's monitor, which would occasionally preempt it. The threads are stopped while they wait in the kernel, so
+// they hold no lock.
 func (c child) freezeOthers(but int) error {
 	threads, err := c.threads()
 	if err != nil {

@@ -30,7 +30,7 @@ var (
 	functions = flag.Bool("functions", false, "tell how many of the instructions are in which function")
 )
 
-// limitsFile is in the directory of the package under test.
+// limitsFile is the file that stores the limits, relative to the directory of the package under test.
 const limitsFile = "testdata/instructions.json"
 
 // errRefused means that the machine does not allow single-stepping a process.

@@ -48,7 +48,8 @@ func NewConnection() Connection {
 	}
 }
 
-// Setters returns the properties that librdkafka has for every client. Java has most of them.
+// Setters returns the setters for the connection properties that all librdkafka clients share. Java clients have most of these
+// properties too.
 func (c *Connection) Setters() map[string]Setter {
 	setters := map[string]Setter{
 		"bootstrap.servers": c.setServers,
@@ -63,8 +64,8 @@ func (c *Connection) Setters() map[string]Setter {
 	return setters
 }
 
-// JavaSetters returns the properties that only Java clients have, or that mean something else there: a Java key store is in PEM,
-// whereas librdkafka's is in PKCS#12.
+// JavaSetters returns the setters for properties that only Java clients have, or that mean something else in Java. For example, a
+// Java key store is in PEM, whereas librdkafka's is in PKCS#12.
 func (c *Connection) JavaSetters() map[string]Setter {
 	pem := Only("PEM", "only PEM is supported; export the store with keytool and openssl")
 	setters := map[string]Setter{

@@ -9,7 +9,7 @@ import (
 
 // Fetch holds a consumer's settings for Fetch requests. A field is 0 if its property was not given.
 type Fetch struct {
-	// ReadCommitted is isolation.level; true if it was not given, as with librdkafka.
+	// ReadCommitted is true if isolation.level is read_committed. As in librdkafka, that is the default.
 	ReadCommitted bool
 	// MaxBytes is fetch.max.bytes, and PartitionBytes is max.partition.fetch.bytes.
 	MaxBytes, PartitionBytes int32

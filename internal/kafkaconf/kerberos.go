@@ -96,8 +96,8 @@ func readKeytab(value string, readFile func(string) ([]byte, error)) (*keytab.Ke
 	return tab, nil
 }
 
-// `whole` restores the end of a keytab that was trimmed when it was read as a text secret. A keytab's last number may look like a
-// line ending.
+// `whole` restores the end of a keytab. A keytab's last number may look like a line ending, which is trimmed when the keytab is
+// read as a text secret.
 func whole(tab []byte) []byte {
 	end := 2
 	for end+4 <= len(tab) {
@@ -113,8 +113,8 @@ func whole(tab []byte) []byte {
 	return tab
 }
 
-// refusedByKerberos reports whether the KDC does not know the principal or the service, or whether its answer is for another key.
-// gokrb5 leaves only the text of such an error.
+// refusedByKerberos reports whether the KDC does not know the principal or the service, or has encrypted its answer for another
+// key. gokrb5 keeps only the text of such errors.
 func refusedByKerberos(err error) bool {
 	if err == nil {
 		return false

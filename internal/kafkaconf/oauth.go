@@ -101,7 +101,7 @@ func (c *Connection) tokens() (func(context.Context) (Token, error), error) {
 
 const (
 	tokenTimeout = 10 * time.Second
-	// mostToken limits the size of an endpoint's response.
+	// mostToken is the maximum size of a token endpoint's response.
 	mostToken = 1 << 20
 	// usualLife is how long a token is used if its endpoint does not state when it expires.
 	usualLife = time.Minute

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// DefaultPartitioner puts keys where Kafka's Java producer puts them.
+// DefaultPartitioner names the partitioner that assigns keys to the same partitions as Kafka's Java producer.
 const DefaultPartitioner = "murmur2_random"
 
 // LibrdkafkaPartitioner is librdkafka's default.
@@ -83,8 +83,8 @@ func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
 type placingOfTopic struct {
 	Placing
 	sticky kgo.TopicPartitioner
-	// `chosen` is the partition that the current record names, if any. kgo asks twice for the partition of a record that starts a
-	// batch, and has written the first answer into the record by then.
+	// `chosen` is the partition that the current record names, if any. It is saved here because kgo asks twice for the partition of
+	// a record that starts a batch, and overwrites the record's partition with the first answer.
 	chosen int32
 	free   bool // the current record may go to any partition
 }

@@ -27,8 +27,8 @@ type Produce struct {
 type Queue struct{ Records, Bytes int }
 
 const (
-	// metadataPause is the minimum time between two metadata requests. Until the next one, nothing is written to a partition whose
-	// leader has died.
+	// metadataPause is the minimum time between two metadata requests. When a partition's leader dies, nothing is written to that
+	// partition until the next request.
 	metadataPause = 250 * time.Millisecond
 	// unknownTopicTries is how many times a topic may be reported as unknown before its records fail. The tries take half a minute,
 	// which is librdkafka's topic.metadata.propagation.max.ms.
@@ -50,7 +50,7 @@ type producer struct {
 	partitioner string
 }
 
-// The defaults are librdkafka's, except for idempotence, which needs acks=all.
+// newProducer returns a producer with librdkafka's default settings. The exception is idempotence, which needs acks=all.
 func newProducer() *producer {
 	return &producer{
 		Connection: NewConnection(), acks: "all", codec: kgo.NoCompression(), level: usualLevel, linger: 5 * time.Millisecond,

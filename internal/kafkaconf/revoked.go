@@ -11,7 +11,7 @@ import (
 )
 
 // refuseRevoked makes connections check each broker's certificate against ssl.crl.location. As in librdkafka, a broker is rejected
-// if its CA has no list there, or only an outdated one.
+// if that file has no revocation list from the broker's CA, or only an outdated one.
 func (c *Connection) refuseRevoked(config *tls.Config) error {
 	raw, err := c.ReadFile(c.revoked)
 	if err != nil {

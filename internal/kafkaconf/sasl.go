@@ -143,7 +143,7 @@ func RefusedLogin(err error) bool {
 		errors.As(err, &refused) || refusedByKerberos(err)
 }
 
-// refusedError is the answer of a token endpoint that does not know the client.
+// refusedError means that a token endpoint does not recognize the client.
 type refusedError struct{ text string }
 
 func (e *refusedError) Error() string { return e.text }

@@ -58,7 +58,7 @@ func (c *Connection) security() ([]kgo.Opt, error) {
 	return opts, nil
 }
 
-// dialFamily connects to addresses of one family only: broker.address.family.
+// dialFamily returns a dial function that connects only to addresses of the family in broker.address.family.
 func (c *Connection) dialFamily(secure *tls.Config) func(context.Context, string, string) (net.Conn, error) {
 	dialer, network := &net.Dialer{Timeout: c.dialTimeout()}, "tcp"+strings.TrimPrefix(c.family, "v")
 	return func(ctx context.Context, _, host string) (net.Conn, error) {

@@ -160,7 +160,8 @@ func (t Table) together(given map[string]string) error {
 	return nil
 }
 
-// `needs` returns the protocols under which the named property has an effect, if the property has no effect under `protocol`.
+// `needs` checks whether the named property has an effect under `protocol`. If it has none, `needs` returns the protocols under
+// which it would have one.
 func needs(name, protocol string) string {
 	switch {
 	case strings.HasPrefix(name, "sasl.") && !strings.HasPrefix(protocol, "SASL_"):

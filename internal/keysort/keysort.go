@@ -1,5 +1,6 @@
-// Package keysort sorts many keys by their bytes. It sorts on eight bytes of each key at a time, stored as adjacent numbers, so it
-// reads each key only a few times instead of at every comparison. With keys scattered over memory, that is ten times faster.
+// Package keysort sorts many keys by their bytes. It copies eight bytes of each key at a time into an array of numbers, and sorts
+// that array. Each key is therefore read only a few times instead of at every comparison. With keys scattered over memory, that is
+// ten times faster.
 package keysort
 
 import (
@@ -18,7 +19,7 @@ type Place struct {
 // Room is memory that successive calls of Order reuse. The zero Room is ready to use.
 type Room struct{ places []Place }
 
-// `few` is the largest number of words for which a comparison sort is used.
+// `few` is the largest number of keys that are sorted by comparison. More keys are sorted with a radix sort.
 const few = 64
 
 // Order returns the places of n keys, sorted by key. Equal keys are sorted by `tie`, if that is not nil, and then by their index.

@@ -16,7 +16,7 @@ import (
 type Description struct {
 	CPU   string `json:"cpu"`
 	Cores int    `json:"cores"`
-	// MemoryBytes is 0 if the system does not report it.
+	// MemoryBytes is the size of the machine's memory, or 0 if the system does not report it.
 	MemoryBytes uint64 `json:"memory_bytes"`
 	// Disk is the file system of the temporary directory, with its size.
 	Disk      string `json:"disk"`

@@ -1,5 +1,6 @@
-// Package mutants lets the fuzzer of a decoder do a short search in every test run. Go's own engine needs an instrumented build and
-// is not repeatable, so without -fuzz each seed is followed by random mutations of it, which are the same in every run.
+// Package mutants makes a decoder's fuzz test do a short search in every ordinary test run. Go's own engine needs an instrumented
+// build and is not repeatable. Without -fuzz, this package therefore follows each seed with pseudo-random mutations of that seed,
+// which are the same in every run.
 package mutants
 
 import (

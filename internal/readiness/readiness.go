@@ -87,8 +87,8 @@ func (p *Probe) keepFile() {
 	}
 }
 
-// write creates the file or removes it. The file is always empty, so anything else at its path belongs to somebody else and is left
-// alone.
+// write creates or removes the readiness file. That file is always empty, so anything else at its path belongs to somebody else and
+// is left alone.
 func (p *Probe) write(ready bool) error {
 	info, err := os.Lstat(p.file)
 	switch gone := errors.Is(err, fs.ErrNotExist); {

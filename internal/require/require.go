@@ -1,5 +1,5 @@
-// Package require ends a test when a step that only prepares it has failed. A check of the behaviour under
-// test should instead say what it expected.
+// Package require ends a test when a setup step fails. Do not use it to check the behaviour under test, because such a check should
+// say what it expected.
 package require
 
 // T is the part of a test that NoError needs. Tests, benchmarks and property tests all have it.

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/spelling"
 )
 
-// Binder assigns the fields of rows to columns by their names. It remembers the order of the fields, so a row
-// in the same order as the last one needs no look-up.
+// Binder matches the fields of a row to columns by name. It remembers the order of the fields, so a row with the same order as the
+// previous row needs no look-up.
 type Binder struct {
 	converter *Converter
 	names     []string
@@ -26,7 +26,7 @@ type Binder struct {
 	candidates []candidate
 }
 
-// Results of an Alias. The field of an Omitted column is left out, and does not count as dropped.
+// Special results of Binder.Alias. If Alias returns Omitted, the field is left out, and does not count as dropped.
 const (
 	NoColumn = -1
 	Omitted  = -2
@@ -38,7 +38,8 @@ const (
 	maxRemembered, maxRememberedBytes = 1024, 128
 )
 
-// candidate is a field that fills a column unless the row has the column's exact name.
+// candidate is a field that Alias has matched to a column. It fills the column unless another field of the row has the column's
+// exact name.
 type candidate struct {
 	column int
 	value  Value
@@ -149,7 +150,8 @@ func (b *Binder) takeCandidates() error {
 	return nil
 }
 
-// bindCompact binds the usual row: one without spaces that has all columns, in the order of the last row.
+// bindCompact is the fast path of Bind. It handles a row that has no spaces and lists all columns in the same order as the previous
+// row.
 func (b *Binder) bindCompact(row []byte) bool {
 	clear(b.values)
 	next, last, before := 0, 0, byte('{')

@@ -7,15 +7,17 @@ import (
 	"unicode/utf8"
 )
 
-// JSON has no bytes, so a row stores them as base64. A client marks them by writing the first digit as an escape in lower case, as
-// in "\u0061Gk=". The value is the same for every reader of JSON, and no usual writer escapes these characters in this way.
+// JSON has no type for bytes, so a row stores them as a base64 string. A client marks such a string as bytes by writing its first
+// character as a lower-case escape, as in "\u0061Gk=". The mark does not change the string's value for a JSON parser, and no common
+// JSON writer escapes these characters in this way.
 const (
 	markStart    = `"\u00`
 	markLength   = len(markStart) + 2
 	base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 )
 
-// markedDigit returns the digit that the mark at the start of b stands for, or 0 if there is no mark.
+// markedDigit returns the base64 character that is escaped at the start of b to mark the string as bytes, or 0 if there is no such
+// mark.
 func markedDigit(b []byte) byte {
 	if len(b) <= markLength || string(b[:len(markStart)]) != markStart || b[markLength-1]-'A' <= 'F'-'A' {
 		return 0
@@ -29,7 +31,7 @@ func markedDigit(b []byte) byte {
 // isMarked reports whether a client has marked the value as bytes.
 func (v Value) isMarked() bool { return at(v, 1) == '\\' && markedDigit(v) != 0 }
 
-// AppendUnmarked appends JSON without the marks of its bytes.
+// AppendUnmarked appends the JSON in `text`, without the escapes that mark strings as bytes.
 func AppendUnmarked(dst, text []byte) []byte {
 	for {
 		i := bytes.IndexByte(text, '\\')

@@ -25,7 +25,7 @@ func IsCanonical(text []byte, t *Type) bool {
 	return fraction == 0 && (t.Kind == BigInt || t.Kind == Int && whole <= 9)
 }
 
-// daysOfMonth leaves 29 February to the general conversion.
+// daysOfMonth holds the length of each month. February has 28 days here, so 29 February takes the general conversion.
 var daysOfMonth = [...]int{0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}
 
 func isCanonicalInstant(b []byte, precision int) bool {

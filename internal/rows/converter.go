@@ -13,7 +13,7 @@ type Converter struct {
 	IgnoreUnknown bool           // drop fields without a column
 	FoldNames     bool           // let a field fill an absent column whose name is equal by Fold
 	Dropped       int64          // counts the dropped fields
-	// BytesAsText and TextAsBytes are the properties of Settings. If they are empty, they mean base64.
+	// BytesAsText and TextAsBytes hold the Settings properties of the same names. An empty value means base64.
 	BytesAsText, TextAsBytes string
 
 	Checker

@@ -57,8 +57,9 @@ func (s FileSettings) Spellings() Columns {
 	return s.RowType
 }
 
-// SetRowType sets RowType. Every format with columns has this method. `fields` replaces any columns that a client has derived from
-// the same fields. Derived columns must use the notation that older nodes know, which lacks OptionalZone.
+// SetRowType sets RowType. Every format with columns has this method. If a client has derived Columns from the same fields,
+// `fields` replaces those columns too, because it is more precise: derived columns must use the notation that older nodes know,
+// which lacks OptionalZone.
 func (s *FileSettings) SetRowType(fields Columns) {
 	s.RowType = fields
 	if s.Columns != nil && s.Columns.String() == fields.String() {
@@ -114,8 +115,8 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 	return indexes, nil
 }
 
-// errNoColumn returns the error for a missing column. It quotes the file's names only if most of them are declared. Otherwise the
-// header may be a row, whose values must not be shown.
+// errNoColumn returns the error for a missing column. The error quotes the names in the file's header only if most of them are
+// declared columns. Otherwise the header may really be a data row, whose values must not be shown.
 func errNoColumn(column string, names, spare []string) error {
 	unknown := len(slices.DeleteFunc(slices.Clone(spare), func(name string) bool { return name == "" }))
 	if 2*unknown < len(names) {

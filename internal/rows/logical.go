@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The JSON of the dates and times that lie after and before all others.
+// The JSON values for an infinitely late and an infinitely early date or time.
 const (
 	Infinity      = `"infinity"`
 	MinusInfinity = `"-infinity"`

@@ -9,7 +9,8 @@ import (
 	"strconv"
 )
 
-// MaxDigits bounds the digits and the exponent of a decimal, so that "1e999999999" takes no memory.
+// MaxDigits is the limit for both the digit count and the exponent of a decimal, so that a number such as "1e999999999" cannot
+// exhaust memory.
 const MaxDigits = 1000
 
 // Number is an exact decimal number: Digits divided by ten to the power of Scale.

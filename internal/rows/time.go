@@ -41,7 +41,8 @@ func (c *Converter) EventTime(row []byte, column string) (int64, error) {
 	return t.UnixMilli(), nil
 }
 
-// inZone returns the only instant at which the clocks of a zone show the local time.
+// inZone returns the instant at which the clocks of `zone` show the time `local`. It fails unless there is exactly one such
+// instant.
 func inZone(local time.Time, zone *time.Location) (time.Time, error) {
 	offset := func(t time.Time) time.Duration {
 		_, seconds := t.In(zone).Zone()

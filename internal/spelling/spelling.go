@@ -3,7 +3,7 @@ package spelling
 
 import "strings"
 
-// `longest` limits the length of text that is compared, because a line of garbage is not a misspelling.
+// `longest` is the maximum length of text that is compared with the candidates. Longer text is garbage, not a misspelling.
 const longest = 100
 
 // Nearest returns the candidate with the smallest edit distance from `written`, if that distance is small. Otherwise it returns the

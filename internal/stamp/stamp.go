@@ -1,4 +1,5 @@
-// Package stamp defines the mark by which a provisional result of a window or a join can be withdrawn (docs/protocol.md, 16.6).
+// Package stamp defines the stamp that identifies a provisional result of a window or a join, so that the result can be withdrawn
+// later (docs/protocol.md, 16.6).
 package stamp
 
 import (
@@ -10,7 +11,8 @@ import (
 // Origin identifies the producer of a result: an operator, a key, and a window or the values of a join.
 type Origin [16]byte
 
-// Place distinguishes the origins of one key: the start and the end of a window, or the times and numbers of joined values.
+// Place distinguishes origins that have the same key. It holds the start and the end of a window, or the times and numbers of
+// joined values.
 type Place [4]int64
 
 // OriginOf returns the origin for an operator, an encoded key and a place.
@@ -30,7 +32,7 @@ type Stamp struct {
 	Origin Origin
 	// Version increases with each result of the origin.
 	Version uint64
-	// Requested is set for an early result and for one within the allowed lateness. Append-only sinks accept such results
+	// Requested is set for early results and for results within the allowed lateness. Append-only sinks accept such results
 	// immediately.
 	Requested bool
 	// Withdrawal is set if the record carries no value and instead withdraws all of the origin's results up to Version.

@@ -62,8 +62,8 @@ func LiveList(dst, list []byte, t TTL) ([]byte, error) {
 // LiveMap appends the entries of a stored map that have not expired.
 func LiveMap(dst, m []byte, t TTL) ([]byte, error) { return MergeMap(dst, m, nil, t) }
 
-// AppendList appends a stored list to dst, followed by new elements that have no timestamps yet. If the old list's first element has expired,
-// all expired elements are dropped; the first is the oldest, unless a clock went back.
+// AppendList appends a stored list to dst, followed by new elements that have no timestamps yet. Expired elements are dropped only
+// if the old list's first element has expired. That element is the oldest, unless a clock went back.
 func AppendList(dst, old, elements []byte, t TTL) ([]byte, error) {
 	if HeadExpired(old, t) {
 		var err error

@@ -102,8 +102,8 @@ func names(c *x509.Certificate) string {
 
 func day(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// Linger makes sure that an alert reaches the other end. Closing with unread data would send a reset, which may overtake the alert,
-// so Linger waits for the other end to close, at most until `limit`.
+// Linger makes sure that a TLS alert reaches the peer, by waiting until the peer closes the connection or until `limit`. Closing at
+// once with unread data would send a reset, which may overtake the alert.
 func Linger(conn net.Conn, limit time.Time) {
 	half, ok := conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || conn.SetReadDeadline(limit) != nil {

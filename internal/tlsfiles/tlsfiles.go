@@ -1,8 +1,8 @@
 // Package tlsfiles loads certificates from files and picks up changes to them, so that they can be rotated without a restart.
 //
-// The files are read at every handshake, and parsed when their content has changed. That adds a few microseconds to the handshake's
-// signatures, and needs no timer, no goroutine, and no watcher that could miss an event. It works with files that are replaced,
-// written in place, or reached through links that are switched. Errors name each file together with its setting.
+// The files are read at every handshake, and parsed when their content has changed. That costs a few microseconds per handshake,
+// and needs no timer, no goroutine, and no watcher that could miss an event. It works with files that are replaced, written in
+// place, or reached through links that are switched. Errors name each file together with its setting.
 package tlsfiles
 
 import (

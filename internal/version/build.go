@@ -18,8 +18,9 @@ type Build struct {
 	Modified bool `json:"modified,omitempty"`
 }
 
-// `packaged` is the commit of a build by `make packages`, followed by +dirty if there were uncommitted changes. The linker sets it,
-// because the go command's own stamp differs between a clone and a work tree, and packages must be identical.
+// `packaged` is the commit of a build by `make packages`, followed by +dirty if there were uncommitted changes. The linker sets
+// this variable. The go command's own stamp is unsuitable, because it differs between a clone and a work tree, and both must
+// produce identical packages.
 var packaged string
 
 // ThisBuild describes the running program.

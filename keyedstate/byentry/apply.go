@@ -8,8 +8,9 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Apply applies the sections as one change; changes of a divided list or map go to its rows. If `divide` is set, a list or map that
-// would become too large for one value is divided. It returns the errors of the store.
+// Apply applies the sections as one change. Changes to a list or map that is divided into rows are applied to those rows. If
+// `divide` is set, Apply also divides any list or map that would become too large for one value. It returns the errors of the
+// store.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) error {
 	if s.values {
 		if err := s.divideValues(sections, nowMs); err != nil {
@@ -43,8 +44,8 @@ type translation struct {
 	s    *State
 	out  []keyedstate.Section
 	kept map[place]*kept
-	// The field `stay` holds the values that this batch alone makes too large for one value. They end up divided, whatever they were
-	// before.
+	// `stay` holds the lists and maps that this batch alone makes too large for one value. They end up divided into rows, whether
+	// or not they were divided before.
 	stay map[place]bool
 }
 

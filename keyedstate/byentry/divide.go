@@ -65,8 +65,8 @@ func (s *State) grown(sections []keyedstate.Section) *additions {
 	return &grown
 }
 
-// divideValues divides the plain values to which a batch appends. If the batch first sets such a value, that change is applied
-// beforehand.
+// divideValues divides into rows each plain value to which the batch appends. If the batch sets such a value before appending to
+// it, divideValues applies that change first.
 func (s *State) divideValues(sections []keyedstate.Section, nowMs int64) error {
 	for i := range sections {
 		sec := &sections[i]
@@ -134,7 +134,7 @@ func (s *State) divideLonger(added *additions, limit int, nowMs int64) (n int, e
 	return len(out), s.store.Apply(out, nowMs)
 }
 
-// `divided` returns the section that turns a value into rows.
+// `divided` returns a section whose operations replace a single stored value with rows.
 func (s *State) divided(p *place, value []byte) (out keyedstate.Section, err error) {
 	st := s.config(p)
 	s.found(p.state)

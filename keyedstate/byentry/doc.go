@@ -1,4 +1,4 @@
-// Package byentry keeps large lists and maps by entry, in any store of keyed state.
+// Package byentry splits large lists and maps into separately stored entries, on top of any store of keyed state.
 //
 // A list or map is stored as one value until it grows too large. It is then divided: a head marks it as divided, and each map
 // entry, or each group of list elements, becomes a separate row (keyedstate.RowPrefix). A change writes only the affected rows, a

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Divided is the entry of Values.Found for a key whose list or map must be read by entry. No value is returned for that key.
+// Divided is a marker in Values.Found. It means that the key's list or map is divided into rows, and must be read by entry. No
+// value is returned for that key.
 const Divided byte = 2
 
 // Get is like the store's Get, but marks divided lists and maps with Divided.
@@ -154,7 +155,7 @@ func (s *State) Page(stateID uint32, keyGroup int64, key, after []byte, maxBytes
 	return part, nil, err
 }
 
-// errStopped says that there are more rows.
+// errStopped means that the callback stopped an iteration while rows remained.
 var errStopped = errors.New("there are more rows")
 
 const scanRows, scanBytes = 1 << 16, 2 << 20

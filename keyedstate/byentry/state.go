@@ -15,10 +15,10 @@ import (
 const (
 	// WholeBytes is the size up to which a list or map stays one value. A longer one is divided when a client that can read by entry reads it.
 	WholeBytes = 64 << 10
-	// listRowBytes is the size up to which a row of a list grows.
+	// listRowBytes is the size at which a row of a divided list is full, so that further elements start a new row.
 	listRowBytes = 4 << 10
-	// longestWhich is how many bytes of a map entry's key fit into the row key. A longer key is shortened and ends in a hash, so
-	// two entries may share a row. That works because each row is itself a map.
+	// longestWhich is the length of the longest map entry key that fits into a row key unchanged. A longer key is shortened and
+	// ends in a hash, so two entries may share a row. That works because each row is itself a map.
 	longestWhich = keyedstate.MaxRowSuffix - 64
 )
 
@@ -33,7 +33,8 @@ type Store interface {
 type State struct {
 	store Store
 	cfg   *keyedstate.SpaceConfig
-	// The field `none` marks, by index in cfg.States, the states without divided values. It is nil before the first call of Survey.
+	// `none` is true for each state that is known to have no divided values. It is indexed like cfg.States, and is nil before the
+	// first call of Survey.
 	none []bool
 	// The field `values` is set if plain value states may be divided too.
 	values bool
@@ -42,8 +43,8 @@ type State struct {
 // New returns a State that wraps `store`. cfg must be normalized.
 func New(store Store, cfg *keyedstate.SpaceConfig) *State { return &State{store: store, cfg: cfg} }
 
-// WithValues lets values arrive in pieces: APPEND adds bytes to the value of a key. A value is incomplete until its last piece, so
-// a client may do this only if its state is restored from a checkpoint after the client dies.
+// WithValues lets plain values arrive in pieces, with each APPEND adding bytes to a key's value. A value is incomplete until its
+// last piece arrives. A client may therefore use pieces only if its state is restored from a checkpoint after the client dies.
 func (s *State) WithValues() *State {
 	s.values = true
 	return s
@@ -86,7 +87,7 @@ func (s *State) look(state int) (some bool, err error) {
 		if keyedstate.IsRow(page.Keys) {
 			return true, nil
 		}
-		// A key of a later group is that group's first key, so rows may still follow it.
+		// If the scan returned the first key of a later group, check that group next, because rows may still follow that key.
 		g = max(g+1, page.KeyGroups[0])
 	}
 	return false, nil
@@ -193,7 +194,7 @@ func (s *State) heads(state int, named int64, keys [][]byte) (vals keyedstate.Va
 	return vals, err
 }
 
-// eachValue calls f for each row of v, the result of a Get.
+// eachValue calls f for each result in v, the answer to a Get. It starts at result `from`, whose value begins at offset valuesFrom.
 func eachValue(v *keyedstate.Values, from, valuesFrom int, f func(i int, found byte, value []byte) error) error {
 	values := v.Values[valuesFrom:]
 	for i := from; i < len(v.Found); i++ {

@@ -8,7 +8,8 @@ type Query struct {
 	UntilMs int64
 	// After is the key of the timer after which to start, or empty to start with the first.
 	After []byte
-	// Limit and MaxBytes limit the answer, except that timers which differ only in their key groups stay together.
+	// Limit and MaxBytes limit the number of timers in the answer and their size. Timers that differ only in their key groups are
+	// returned together, even if that exceeds a limit.
 	Limit, MaxBytes int
 }
 

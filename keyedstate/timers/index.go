@@ -14,8 +14,8 @@ type Store interface {
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 }
 
-// Table is an unordered Store, in which reading a page means looking at all timers of its key group. An Index therefore reads more timers from
-// it at a time.
+// Table is an unordered Store. Reading one page from it means examining all timers of the key group, so an Index reads more timers
+// at a time.
 type Table interface {
 	Store
 	// Entries returns the number of timers in the given state.
@@ -23,8 +23,8 @@ type Table interface {
 }
 
 const (
-	// keptTimers is roughly how many timers an Index keeps in memory. For a Table it keeps 1/keptPart of all timers if that is
-	// more.
+	// keptTimers is roughly how many timers an Index keeps in memory. If the store is a Table, the Index keeps at least 1/keptPart
+	// of all timers.
 	keptTimers, keptPart = 1 << 17, 8
 	// leastRead is the minimum number of timers that are read from a key group at a time.
 	leastRead = 64
@@ -34,9 +34,9 @@ const (
 	everything = "\xff\xff"
 )
 
-// Index keeps the next timers of one state in order. It reads them from the store on demand, key group by key group, and is
-// notified of every change. The cost of a query thus depends on its result, not on how many timers wait or whether the backend is
-// ordered. It is safe for concurrent use.
+// Index caches the earliest timers of one state, in time order. It reads them from the store on demand, key group by key group, and
+// is notified of every change. The cost of a query thus depends on its result, not on how many timers wait or whether the backend
+// is ordered. It is safe for concurrent use.
 type Index struct {
 	cfg     *keyedstate.SpaceConfig
 	stateID uint32
@@ -45,15 +45,15 @@ type Index struct {
 	// `next` caches, for each key group, exactly the timers whose keys are greater than `floor` and at most that group's element of
 	// `through`. It is nil if nothing is cached.
 	next *runs
-	// The field `after` is the key at which the newest query began. The field `floor` is "", or the key at which the newest query had
-	// begun when the cache last grew too large.
+	// `after` is the key at which the newest query began. `floor` is the key up to which timers have been dropped from the cache,
+	// or "" if none have. When the cache grows too large, `floor` advances to `after`.
 	floor, after string
 	// The field `through` holds the key up to which each key group has been read, indexed by key group - Start. An element is "" if
 	// nothing was read, and the constant `everything` if the whole group was read.
 	through []string
 	// The field `least` is the smallest key in the field `through`. Up to that key, the cache is complete.
 	least string
-	// The field `kept` is how many timers the index may hold.
+	// `kept` is the maximum number of timers that the index may cache.
 	kept int
 	// `unasked` counts the changes since the last query.
 	unasked int
@@ -114,8 +114,8 @@ func (x *Index) readOn(st Store) error {
 		if err != nil {
 			return err
 		}
-		// The page also completes the later key groups that it has passed. So a small number of timers needs only a few scans,
-		// regardless of the number of groups.
+		// The scan may have run through several later key groups, which are then completely read too. A small number of timers thus
+		// needs only a few scans, regardless of the number of groups.
 		end := x.cfg.End
 		if !done {
 			end = max(next.KeyGroup, group+1)

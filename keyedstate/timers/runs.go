@@ -78,7 +78,8 @@ func pack(run []timer) {
 	}
 }
 
-// `newest` keeps only the last change of each timer. The oldest run needs no deletions.
+// `newest` keeps only the last change of each timer in `run`. If `oldest` is set, it also drops deletions, because there is no
+// older run for them to apply to.
 func newest(run []timer, oldest bool) []timer {
 	out := run[:0]
 	for i := range run {
@@ -148,7 +149,7 @@ func (c cursor) next() (first *timer) {
 	return first
 }
 
-// dropGone forgets the deleted timers before the first live one, which every query would otherwise have to skip.
+// dropGone forgets the deleted timers that precede the first live timer, so that queries do not have to skip them.
 func (r *runs) dropGone() {
 	for c := r.after(""); ; copy(r.sorted, c) {
 		if t := c.next(); t == nil || !t.gone {

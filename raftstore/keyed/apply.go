@@ -19,10 +19,10 @@ func (f *flush) begin(nowMs int64, stored bool) {
 	f.nowMs, f.stored = nowMs, stored
 }
 
-// Apply applies the sections in order, as one change. After an error nothing has changed, except that expired entries may be gone. Input is
-// copied. nowMs, which comes with the command, is the time for TTLs in ms since 1970. Errors: ErrUnknownSpace, ErrUnknownState, ErrMalformed,
-// ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge, ErrTableFull, and ErrStateTooLarge (*StateTooLargeError), for which only the size after
-// the last section counts.
+// Apply applies the sections in order, as one change. After an error nothing has changed, except that expired entries may be gone.
+// Input is copied. nowMs, which comes with the command, is the time for TTLs in ms since 1970. Errors: ErrUnknownSpace,
+// ErrUnknownState, ErrMalformed, ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge, ErrTableFull, and ErrStateTooLarge
+// (*StateTooLargeError). A state's size is checked only after the last section.
 //
 // Apply counts as a write under the Store's concurrency rules.
 func (s *Store) Apply(id uint64, sections []keyedstate.Section, nowMs int64) error {
@@ -74,8 +74,8 @@ func (f *flush) apply(sp *space, sections []keyedstate.Section) error {
 	return err
 }
 
-// `fits` reports whether the flush stays within all limits even if every key is new. Most flushes do, and then nothing has to be
-// kept for a rollback.
+// `fits` reports whether the flush stays within all limits even if every key is new. Most flushes do, and those need no undo log
+// for a rollback.
 func (f *flush) fits(sp *space) bool {
 	for i := range sp.live {
 		if f.Bound(i) == 0 {

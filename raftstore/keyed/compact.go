@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// minGarbage is how many dead bytes any arena may hold, however small it is.
+// minGarbage is the threshold for compaction: even a small arena is compacted only once it has more dead bytes than this.
 const minGarbage = 1 << 10
 
 // appendEntry writes an entry at the end of the arena, and returns its offset. The parameter `room` is the capacity for the value, in
@@ -32,8 +32,8 @@ func (t *table) reserve(n int) {
 	if cap(t.arena)-len(t.arena) >= n {
 		return
 	}
-	// maybeCompact lets the arena reach 4/3 of the live bytes. Growing by half leaves room for that, so steady churn settles in a
-	// fixed buffer.
+	// maybeCompact lets the arena grow to 4/3 of the live bytes. Growing the capacity by half leaves room for that, so a table of
+	// steady size stops reallocating.
 	grown := make([]byte, len(t.arena), len(t.arena)+len(t.arena)/2+n+64)
 	copy(grown, t.arena)
 	t.arena = grown

@@ -8,17 +8,17 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// `cleaner` tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, and pays for
-// that work with credit that each flushed op earns. Its work depends only on contents and commands, so every replica removes the
-// same entries at the same log index. It is part of the snapshot.
+// `cleaner` tracks the progress of removing expired entries. It walks through the tables of the states with a TTL at a limited
+// rate: each flushed op earns credit, and cleaning a table spends credit. The work depends only on contents and commands, so every
+// replica removes the same entries at the same log index. It is part of the snapshot.
 type cleaner struct {
 	state, group uint32 // indices: the next table
 	credit       uint64
 }
 
 const (
-	// A flush earns credit for checking cleanPerOp entries per op, plus cleanPerFlush. A table costs one credit for each entry, and
-	// one for every cleanBytes bytes.
+	// A flush earns cleanPerFlush credits, plus cleanPerOp credits for each op. Cleaning a table costs one credit for each entry,
+	// and one for every cleanBytes bytes.
 	cleanPerOp    = 4
 	cleanPerFlush = 64
 	cleanBytes    = 64

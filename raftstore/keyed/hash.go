@@ -97,7 +97,7 @@ func (t *table) sum() uint64 {
 }
 
 // `mix` applies the finalizer of splitmix64 (Steele, Lea, Flood 2014) to x. It is a bijection in which each bit of x affects every
-// bit of the result. This keeps the sums of key hashes from cancelling the sums of value hashes.
+// bit of the result. Mixing keeps key hashes and value hashes from cancelling each other when they are summed.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -2,9 +2,9 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// A lookup in a state that exceeds the processor's caches needs two dependent memory accesses, to the slot and to the entry, and
-// each op would wait for both. `warm` makes these accesses for a whole batch first, independently of each other, so that the
-// processor overlaps them. DESIGN.md reports the speedup; a small state loses nothing.
+// warmBatch is the number of keys that `warm` prefetches at a time. In a state that exceeds the processor's caches, each lookup
+// waits for two dependent memory accesses, first to the slot and then to the entry. `warm` makes these accesses for a whole batch
+// in advance, so that the processor overlaps them. DESIGN.md reports the speedup. A small state loses nothing.
 const warmBatch = 32
 
 // `warm` prefetches the slots and entries of up to warmBatch keys, given their hashes. It first reads the slot at which each search

@@ -81,8 +81,8 @@ type openTable struct {
 	entries, bytes uint64 // as declared
 }
 
-// The epochs of restored tables and spaces. The live state owns the tables that only it refers to, and clones the others on the
-// first write.
+// The epochs of restored tables and spaces. The live state owns the tables that only it refers to, and clones any other table
+// before first writing to it.
 const (
 	sharedEpoch = 0
 	ownEpoch    = 1

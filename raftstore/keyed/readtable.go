@@ -47,8 +47,8 @@ func (re *restorer) table(p *payload) error {
 	return nil
 }
 
-// maxPresize limits the bytes that are preallocated from a table record's declared size. Only one such record can be wrong at a
-// time, because the next is read only after this one's entries have arrived as declared.
+// maxPresize limits the bytes that are preallocated for a table from the size that its snapshot record declares. A false size can
+// waste this much only once, because the next table record is read only after the declared entries have arrived.
 const maxPresize = 4 << 20
 
 // newTableFor returns a table with room for the size that a snapshot declares.

@@ -67,7 +67,7 @@ func (sp *space) writable(d *stateData, i int) *table {
 }
 
 // `share` returns a copy of the states with new directories that point to the same tables. The caller must raise the epoch of the
-// side that keeps writing.
+// space that keeps writing, so that the space clones the shared tables before changing them.
 func share(states []stateData) []stateData {
 	out := slices.Clone(states)
 	for i := range out {

@@ -131,8 +131,8 @@ func (t *table) insert(slot, hash uint32, key, value []byte) {
 	}
 }
 
-// `update` replaces the value of a live entry. It writes in place if the new value fits and wastes no more than its own size, and
-// otherwise it appends a new entry.
+// `update` replaces the value of a live entry. It writes in place if the new value fits the entry's capacity and that capacity is
+// at most valueRoom. Otherwise it appends a new entry.
 func (t *table) update(slot, off uint32, value []byte) {
 	e := t.arena[off:]
 	keyLen := binary.LittleEndian.Uint32(e)
@@ -182,7 +182,8 @@ func (t *table) extend(hash uint32, key, tail []byte) {
 // `full` reports whether the table exceeds maxTableBytes. A nil table is empty.
 func (t *table) full() bool { return t != nil && t.logicalBytes() > maxTableBytes }
 
-// valueRoom returns the largest capacity that a value of n bytes may occupy.
+// valueRoom returns the largest capacity that an entry may keep for a value of n bytes. An entry with more capacity is replaced on
+// update.
 func valueRoom(n int) int { return 2*n + 32 }
 
 // remove deletes a key if it is there. It closes the gap in

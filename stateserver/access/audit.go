@@ -23,7 +23,7 @@ import (
 // maxDetailBytes limits the description of a request in an audit record.
 const maxDetailBytes = 16 << 10
 
-// auditLog records who changed what, or tried to. The node that was called writes the record, once the outcome is known.
+// auditLog records who changed what, or tried to. The node that received the call writes the record once the outcome is known.
 type auditLog struct {
 	// `file` is nil if records go to the node's log.
 	file slog.Handler
@@ -89,8 +89,8 @@ func outcomeOf(err error) string {
 	return strings.ToUpper(st.Code().String())
 }
 
-// changedNothing reports whether a call needs no audit record: a dry run, or a request that every process sends when it starts or
-// stands by.
+// changedNothing reports whether a call needs no audit record. That is true of a dry run, and of a request that every process sends
+// when it starts or stands by.
 func changedNothing(request, response any, outcome string) bool {
 	submitted, _ := response.(*holdfastv1.SubmitResponse)
 	seek, _ := request.(*holdfastv1.SeekRequest)

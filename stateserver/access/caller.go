@@ -16,14 +16,15 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// secondLook bounds how long a refusal waits for rules that were committed a moment ago.
+// secondLook is how long a node may spend catching up with the log before it refuses a call. A rule that allows the call may have
+// been committed a moment ago.
 const secondLook = time.Second
 
 // caller holds one call and its caller's identity.
 type caller struct {
 	guard       *Guard
 	credentials Credentials
-	// `vouched` is set if another node forwarded the call, and that node's configuration makes the caller an administrator.
+	// `vouched` is set if another node forwarded the call, and that node's configuration lists the caller as an administrator.
 	vouched bool
 
 	mu sync.Mutex
@@ -50,8 +51,8 @@ func callerOf(ctx context.Context) *caller {
 	return c
 }
 
-// Require refuses the RPC unless the caller has the given role for the named job. Handlers use it for permissions that only they
-// can work out, such as who owns the savepoint at a path. A node's own calls need no role.
+// Require refuses the RPC unless the caller has the given role for the named job. A handler calls Require when only the handler can
+// tell which job is concerned, such as the owner of the savepoint at a path. A node's own calls need no role.
 func Require(ctx context.Context, role Role, job string) *holdfastv1.Error {
 	if c := callerOf(ctx); c != nil {
 		return c.require(ctx, need{role: role, job: job})
@@ -67,8 +68,8 @@ func User(ctx context.Context) string {
 	return ""
 }
 
-// NoTakeOver returns the error to give the RPC's caller if a submission turns out to be a new version of the job, or nil if the
-// caller may replace the job.
+// NoTakeOver returns nil if the RPC's caller may replace the named job with a new version. Otherwise it returns the error to report
+// if the submission turns out to be a new version.
 func NoTakeOver(ctx context.Context, job string) *holdfastv1.Error {
 	c := callerOf(ctx)
 	if c == nil {
@@ -153,7 +154,7 @@ func (c *caller) judge(n need) *holdfastv1.Error {
 	case some && n.some, rules.Give(own, n.role, n.job):
 		return nil
 	case some && !known && jobID.MatchString(n.job):
-		// A program must be told that its job is gone, not that it lacks a role.
+		// If the job no longer exists, report that instead of a missing role.
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+coordinator.Quote(n.job)+"; `holdfast list` shows the jobs")
 	}
 	id := c.identity()

@@ -23,8 +23,8 @@ type Credentials struct {
 
 	// socket is set if the caller connected through the node's Unix socket.
 	socket bool
-	// `known` is set if the caller has already been identified, either by Screen or on the stream for which this node makes the
-	// call.
+	// `known` is the caller's identity if that has already been established, either by Screen or by the stream on whose behalf this
+	// node makes the call. Otherwise it is nil.
 	known *Identity
 }
 
@@ -61,8 +61,8 @@ func (id Identity) String() string {
 	return fmt.Sprintf("user %q", id.Name)
 }
 
-// ofCertificate takes the user from the common name and the groups from the organizations, as Kubernetes does. Certificates of
-// workloads often have only a URI or a DNS name.
+// ofCertificate returns the identity in a client certificate. As in Kubernetes, the common name is the user and the organizations
+// are the groups. A workload's certificate often has only a URI or a DNS name.
 func ofCertificate(c *x509.Certificate) Identity {
 	id := Identity{Name: c.Subject.CommonName, Groups: c.Subject.Organization, Expires: c.NotAfter, Source: ByCertificate}
 	switch {

@@ -23,8 +23,8 @@ type Config struct {
 	Settings config.Access
 	// Certificates is set if the client port has CAs for client certificates.
 	Certificates bool
-	// CaughtUp is closed once this node has caught up with a leader since it started. AwaitCaughtUp waits for that as long as a
-	// worker's stream does, and returns an error if it times out.
+	// CaughtUp is closed once this node has caught up with a leader for the first time since starting. AwaitCaughtUp waits for
+	// CaughtUp, with the same timeout as a worker's stream, and returns an error if it times out.
 	CaughtUp      <-chan struct{}
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
 	// ClusterVersion returns the cluster version. If the version is about to be raised, it waits for that first.
@@ -81,7 +81,7 @@ func (g *Guard) Identify(ctx context.Context, c Credentials) (Identity, error) {
 	return id, failure.Status(e)
 }
 
-// takesTokens reports whether this node can authenticate tokens. A node that cannot ignores them, as older releases do.
+// takesTokens reports whether this node can authenticate tokens. If it cannot, the node ignores tokens, as older releases do.
 func (g *Guard) takesTokens() bool { return g.tokens != nil || g.issuer != nil }
 
 func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfastv1.Error) {
@@ -173,7 +173,7 @@ func (g *Guard) grantsBy(r *holdfastv1.Rules, id Identity) []*holdfastv1.Grant {
 	return append(rules.Of(g.administrators, id.Name, id.Groups), rules.Of(r.GetGrants(), id.Name, id.Groups)...)
 }
 
-// catchUp waits until this node has applied all that is committed.
+// catchUp waits until this node has applied all committed log entries.
 func (g *Guard) catchUp(ctx context.Context) *holdfastv1.Error {
 	index, err := g.node.ReadIndex(ctx)
 	if err != nil || g.node.WaitApplied(ctx, index) != nil {

@@ -72,7 +72,7 @@ func (l *Local) DialFor(ctx context.Context, opts ...grpc.DialOption) (*grpc.Cli
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial), grpc.WithPerRPCCredentials(onBehalf{c}))...)
 }
 
-// boundConn is a connection that is closed when a context ends, at the latest.
+// boundConn is a connection that is closed automatically when a context ends.
 type boundConn struct {
 	net.Conn
 	unbind func() bool

@@ -71,8 +71,8 @@ func (g *Guard) begin(ctx context.Context, credentials Credentials, name string)
 	return metadata.AppendToOutgoingContext(context.WithValue(ctx, callerKey{}, c), callerHeader, string(told)), c, m, nil
 }
 
-// awaitRules waits until this node can authorize a call. A node that has just started may not know the rules, or that there are
-// any. A call that changes something is authorized against all rules committed before it.
+// awaitRules waits until this node's access rules are recent enough to authorize a call. A node that has just started may not know
+// the rules, or even that any exist. A call that changes something is authorized against all rules committed before the call.
 func (g *Guard) awaitRules(ctx context.Context, name string, m method) *holdfastv1.Error {
 	for attempt := 0; !g.caughtUp() && m.alone != always; attempt++ {
 		switch e := g.node.NotMember(); {

@@ -24,20 +24,21 @@ type method struct {
 	alone alone
 }
 
-// The type `alone` says when a node that has not caught up may use the rules on its disk.
+// The type `alone` says whether a node that has not yet caught up with the log may authorize a call by the rules on its disk, which
+// may be outdated.
 type alone int
 
 const (
-	// `never` is for calls that need a leader anyway.
+	// `never` makes the call wait until the node has caught up. It is for calls that need a leader anyway.
 	never alone = iota
 	// withoutLeader allows the call while the node knows no leader from which it could learn newer rules.
 	withoutLeader
-	// `always` is for calls about the node itself.
+	// `always` uses the rules on disk without waiting. It is for calls about the node itself.
 	always
 )
 
-// methods lists every call of the API. A call that is missing here is refused to everybody. Calls about a snapshot in a directory
-// need their role for the job that wrote it, which the handler determines (Require).
+// methods maps every RPC of the API to the authorization it requires. An RPC that is missing here is refused to everybody. An RPC
+// about a snapshot in a directory needs a role for the job that wrote the snapshot; the handler finds that job and calls Require.
 var methods = map[string]method{
 	holdfastv1.JobService_List_FullMethodName:               {role: Look},
 	holdfastv1.JobService_ReadHistory_FullMethodName:        {role: Look},
@@ -134,8 +135,8 @@ func (c *caller) admit(ctx context.Context, m method, request any) *holdfastv1.E
 	return m.more(ctx, c, request)
 }
 
-// `submission` authorizes a job's use of secrets, and of the job that it continues from. Whether the submission takes over an
-// existing job is known only when the log applies it (see NoTakeOver).
+// `submission` checks that a submitted job may use its secrets, and the state of the job that it continues from. Whether the
+// submission replaces an existing job is known only when the log applies the submission (see NoTakeOver).
 func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	r := request.(*holdfastv1.SubmitRequest)
 	name := r.GetSpec().GetName()
@@ -157,8 +158,8 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	return RequireRestore(ctx, name, from, r.Restore.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK)
 }
 
-// RequireRestore refuses the RPC unless the caller may start one named job with the state of another. Set the flag `takes` if the
-// other job loses its files or its sinks as a result.
+// RequireRestore refuses the RPC unless the caller may start the job named `job` with the state of the job named `from`. Set
+// `takes` if `from` loses its files or its sinks as a result.
 func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfastv1.Error {
 	if e := Require(ctx, ReadState, from); e != nil || !takes || from == job {
 		return e

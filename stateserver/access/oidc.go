@@ -41,18 +41,19 @@ const (
 	issuerTimeout = 4 * time.Second
 	// fetchPause is the minimum time between two fetches of the keys, because anybody can send a token with an unknown key.
 	fetchPause = time.Second
-	// keysLast is how long a key stays valid after the issuer has withdrawn it.
+	// keysLast is how often the issuer's keys are fetched again. A key that the issuer has withdrawn can therefore stay valid for
+	// this long.
 	keysLast = 10 * time.Minute
-	// maxKeysBytes bounds the issuer's set of keys.
+	// maxKeysBytes is the maximum size of the key set that is read from the issuer.
 	maxKeysBytes = 1 << 20
 )
 
 // algorithms lists the accepted signature algorithms, all of which use public keys.
 var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA}
 
-// issuer verifies tokens. It first contacts the issuer when a token arrives, so that a node can start while the issuer is down. It
-// does not use the library's key set, which asks the issuer after every bad signature, keeps withdrawn keys, and cannot distinguish
-// an outage from a forgery.
+// issuer verifies the tokens of an OIDC provider. It does not contact the provider until a token arrives, so that a node can start
+// while the provider is down. It avoids the library's key set, which queries the provider after every bad signature, keeps
+// withdrawn keys, and cannot distinguish an outage from a forgery.
 type issuer struct {
 	cfg    config.OIDC
 	client *http.Client
@@ -128,7 +129,7 @@ func (i *issuer) fetch(ctx context.Context) error {
 	defer answer.Body.Close()
 	var set struct{ Keys []json.RawMessage }
 	if err := json.NewDecoder(io.LimitReader(answer.Body, maxKeysBytes)).Decode(&set); err != nil || len(set.Keys) == 0 {
-		return fmt.Errorf("%s answers %s without keys", where.URL, answer.Status)
+		return fmt.Errorf("the OIDC issuer's key endpoint %s returned no signing keys (HTTP status %s)", where.URL, answer.Status)
 	}
 	keys := &oidc.StaticKeySet{}
 	for _, raw := range set.Keys {
@@ -141,7 +142,7 @@ func (i *issuer) fetch(ctx context.Context) error {
 	return nil
 }
 
-// keepFresh runs until ctx ends, and drops the keys that the issuer has withdrawn.
+// keepFresh periodically fetches the issuer's keys until ctx ends, so that withdrawn keys are dropped.
 func (i *issuer) keepFresh(ctx context.Context) {
 	tick := time.NewTicker(keysLast)
 	defer tick.Stop()

@@ -47,7 +47,7 @@ var publicFields = map[protoreflect.Name]string{
 	"ExceptionRecord":     "operator_uid node_id node_name process_id",
 	"Position":            "topic topic_id cluster_id",
 
-	// What programs report. The names of metrics are on the Prometheus endpoint too.
+	// Fields that programs report. Metric names are public because the Prometheus endpoint shows them too.
 	"Process":             "process_id host release client",
 	"FunctionTime":        "operator_uid function",
 	"Metric":              "operator_uid function group name",
@@ -71,8 +71,8 @@ var publicFields = map[protoreflect.Name]string{
 	"SeekSplit":                 "topic",
 }
 
-// publicReasons lists the reasons whose messages concern only processes, topics, files or sizes. The message of any other reason is
-// hidden.
+// publicReasons lists the error reasons whose messages mention only processes, topics, files or sizes. For any other reason, the
+// message is hidden from callers without the role read-state.
 var publicReasons = []holdfastv1.ErrorReason{
 	holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
 	holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED,

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
 )
 
-// hiddenText takes the place of a text that may quote keys or values.
+// hiddenText replaces a text that may quote keys or values, for callers who may not read state.
 const hiddenText = "the text is hidden because it may quote keys or values; the role read-state for this job shows it"
 
 // `shown` returns a response without the fields that the caller may not see. It never changes the original, which other callers may

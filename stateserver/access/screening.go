@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// screenedKey holds the *Identity that Screen has found.
+// screenedKey is the context key for the *Identity that Screen has found.
 type screenedKey struct{}
 
 // Screen identifies the caller of a call on the client port from the headers alone, before any message is read. The interceptors

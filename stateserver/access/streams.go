@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// reviewEvery is how long a stream may outlive the rule or the token that allowed it.
+// reviewEvery is how often open streams are authorized again. A stream can therefore outlive the rule or the token that allowed it
+// by this long.
 const reviewEvery = 500 * time.Millisecond
 
 // stream is a stream that is authorized by its first message, and again whenever rules or tokens change. Later messages cost one
@@ -93,8 +94,8 @@ func (s *stream) end(e *holdfastv1.Error) {
 	s.cancel(failure.Status(e))
 }
 
-// review returns why a stream must end, or nil. A worker's stream outlives the expiry of its token, just as it outlives the expiry
-// of a certificate, because workload tokens last only minutes and ending the stream would end its attempt.
+// review returns the error that must end the stream, or nil if the stream is still allowed. A worker's stream continues after its
+// token or certificate expires, because workload tokens last only minutes and ending the stream would end the worker's attempt.
 func (s *stream) review(changed bool) *holdfastv1.Error {
 	c := s.caller
 	c.mu.Lock()
@@ -175,8 +176,8 @@ func (g *Guard) Run(ctx context.Context) {
 	})
 }
 
-// keepOnDisk takes a log snapshot when the rules have changed. A starting node has its snapshot at once, but applies later entries
-// only once there is a leader. Without this, it could authorize calls by older rules, or by none.
+// keepOnDisk takes a log snapshot whenever the rules have changed. A starting node loads its snapshot at once, but applies later
+// entries only once there is a leader. Without a fresh snapshot, the node could authorize calls by older rules, or by none.
 func (g *Guard) keepOnDisk(ctx context.Context) {
 	var saved uint64
 	var last error

@@ -71,8 +71,8 @@ func (f *tokenFile) refresh() uint64 {
 	return f.changes
 }
 
-// find looks a token up by its hash, so that its timing reveals nothing about tokens. It rereads the file for an unknown token,
-// which may have just been added.
+// find returns the entry for a token. It looks up the token's hash, so that the lookup time reveals nothing about valid tokens. If
+// the token is unknown, find rereads the file, because the token may have just been added.
 func (f *tokenFile) find(token string) (tokens.Entry, bool) {
 	if f == nil {
 		return tokens.Entry{}, false

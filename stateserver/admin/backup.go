@@ -56,7 +56,7 @@ func (c *clusterService) ListBackups(ctx context.Context, _ *holdfastv1.ListBack
 	return c.s.cfg.ListBackups(ctx), nil
 }
 
-// catchUp waits until this node has applied what is committed now.
+// catchUp waits until this node has applied all log entries that are committed at the time of the call.
 func (c *clusterService) catchUp(ctx context.Context) error {
 	index, err := c.s.node.ReadIndex(ctx)
 	if err != nil {

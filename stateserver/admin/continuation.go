@@ -18,8 +18,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// `continued` returns the restore point of a job that continues another job of this cluster. It finds the other job by name, and
-// checks that its states fit the specification; the log holds everything else. The `was` result lists the other job's operators.
+// `continued` returns the restore point for a job that continues another job of this cluster. It finds the other job by name, and
+// checks that the other job's states fit spec. All other details of the restore point are already in the log. The result `was`
+// lists the other job's operators.
 func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if e := s.catchUp(ctx); e != nil {
 		return nil, nil, e
@@ -63,7 +64,7 @@ func (s *Services) withKeyTypes(d *holdfastv1.JobDescription) *holdfastv1.JobSpe
 	return spec
 }
 
-// catchUp waits until this node has everything that is committed.
+// catchUp waits until this node has applied all committed log entries.
 func (s *Services) catchUp(ctx context.Context) *holdfastv1.Error {
 	index, err := s.node.ReadIndex(ctx)
 	if err == nil {
@@ -75,7 +76,7 @@ func (s *Services) catchUp(ctx context.Context) *holdfastv1.Error {
 	return nil
 }
 
-// fitsLast refuses a submission that would continue the previous job with the same name but cannot use that job's state.
+// fitsLast refuses a submission that would continue `last`, the previous job with the same name, but cannot use that job's state.
 func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *holdfastv1.JobDescription) *holdfastv1.Error {
 	if last == nil {
 		return nil
@@ -109,8 +110,8 @@ func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	return notes
 }
 
-// doubledOutput returns a warning for each sink through which a new job without state would append to earlier output. `before` is
-// the specification of the previous job with the same name, or nil.
+// doubledOutput returns a warning for each sink to which a new job, starting without state, would append although the sink already
+// holds earlier output. `before` is the specification of the previous job with the same name, or nil.
 func (s *Services) doubledOutput(ctx context.Context, jobID string, spec, before *holdfastv1.JobSpec) (warnings []string) {
 	empty := false
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { empty = view.StartsEmpty(jobID) })

@@ -78,8 +78,9 @@ func predecessor(view *coordinator.View, r *holdfastv1.SubmitRequest, restore *i
 	return d.GetSpec()
 }
 
-// knownVersion returns spec with the defaults of the newest generation that runs the same program, or nil if there is none. So a process
-// still joins its job after the defaults have changed, by an upgrade or in the nodes' configuration.
+// knownVersion finds the job's newest generation that runs the submitted program, and returns spec with that generation's defaults.
+// It returns nil if there is no such generation. This lets a process join its job even after an upgrade or a configuration change
+// has altered the defaults.
 func knownVersion(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, last *holdfastv1.JobDescription) *holdfastv1.JobSpec {
 	ids := []string{last.Summary.JobId}
 	if !coordinator.Ended(last.Summary.Status) {

@@ -23,7 +23,7 @@ import (
 // Directories are tested when a job is submitted, so that the submitter learns of a wrong one at once, instead of a checkpoint
 // failing later.
 
-// The timeouts for testing a directory, and for another node's answer.
+// These are the timeouts for testing a directory and for getting another node's answer.
 const (
 	probeWait = 5 * time.Second
 	askWait   = time.Second
@@ -45,8 +45,9 @@ func (s *Services) checkDirectories(urls ...string) *holdfastv1.Error {
 	return nil
 }
 
-// tryDirectory tests the checkpoint directory of a new job: this node writes and reads a file, and every other node that answers
-// must see it. An unresponsive storage does not block the job, since it may be back for the first checkpoint.
+// tryDirectory tests the checkpoint directory of a new job. This node writes and reads a file there, and every other reachable node
+// must see that file. If the storage does not respond, the job is accepted anyway, since the storage may recover before the first
+// checkpoint.
 func (s *Services) tryDirectory(ctx context.Context, spec *holdfastv1.JobSpec) *holdfastv1.Error {
 	url := spec.Checkpoint.GetDirectory()
 	if url == "" {
@@ -107,7 +108,8 @@ func (s *Services) goesOn(name string) (there bool) {
 	return there
 }
 
-// askDirectory asks another node to look for the file. A node that does not answer is skipped, because it may be down for long.
+// askDirectory asks another node to look for the test file that tryDirectory wrote. A node that does not answer is skipped, because
+// it may be down for a long time.
 func (s *Services) askDirectory(ctx context.Context, node, url, mark string) *holdfastv1.Error {
 	client, err := s.node.Peer(node)
 	if err != nil {

@@ -26,8 +26,8 @@ const maxRelease = 128
 // log applies the submission.
 const maxCompared = 5
 
-// submitVersion proposes a submission. If the submission is a new version of a live job, submitVersion adds how the two differ, and
-// whether the new version can continue from that job's state.
+// submitVersion proposes a submission to the log. If the submission is a new version of a live job, the proposal also states how
+// the two versions differ, and whether the new one can continue from the live job's state.
 func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob, r *holdfastv1.SubmitRequest) (*internalv1.CommandResult, error) {
 	command := &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: c}}
 	if !feature.TakeOver.EnabledAt(c.SpecVersion) {

@@ -10,8 +10,8 @@ import (
 
 // incrementalByDefault decides whether checkpoints are incremental for a program that does not specify it.
 //
-// A release that the job already has keeps its setting. Otherwise its processes would count as a new version
-// when they reconnect after an upgrade of the nodes or of the client library.
+// If the job already runs the submitted release, the existing setting is kept. Otherwise the release's processes would count as a
+// new version when they reconnect after an upgrade of the nodes or of the client library.
 func incrementalByDefault(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
 	if !view.Has(feature.IncrementalFiles) {
 		return false // nodes of the previous release make the same decision

@@ -56,8 +56,8 @@ func (j *jobService) decide(ctx context.Context, c *internalv1.Command) (*intern
 	return r, nil
 }
 
-// explain adds the differences to the refusal of a submission whose specification differs from the running job's. The log reports
-// only that they differ.
+// explain adds details to the error for a submission whose specification differs from the running job's. The log's error says only
+// that the two differ; explain lists the differences.
 func (j *jobService) explain(ctx context.Context, c *internalv1.Command, e *holdfastv1.Error) *holdfastv1.Error {
 	if e.Reason != holdfastv1.ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS {
 		return e
@@ -72,8 +72,8 @@ func (j *jobService) explain(ctx context.Context, c *internalv1.Command, e *hold
 		"job_id", id, "difference", difference)
 }
 
-// find resolves a job's name on this node. Only a caller that has just been answered by the leader, or that is about to propose a
-// command, may use it.
+// find returns the id of the named job from this node's state, which may lag. Use it only just after the leader has answered, or
+// just before proposing a command.
 func (j *jobService) find(ctx context.Context, job string) (string, error) {
 	d, err := j.ofLeader(ctx, job)
 	return d.GetSummary().GetJobId(), err
@@ -225,8 +225,8 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	return spec, before, e
 }
 
-// ignoredStarts returns a warning for each source for which a new version sets starting offsets, although the job already has
-// positions for it.
+// ignoredStarts returns a warning for each source whose starting offsets in the new version will be ignored, because the job
+// already has positions for that source.
 func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 	starts := func(o *holdfastv1.Operator) map[string]string {
 		p := maps.Clone(o.GetSource().GetProperties())
@@ -243,8 +243,8 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 }
 
 // settlePartitioners makes sinks keep their previous partitioners. It takes them from the running job with the same name, or else
-// from the snapshot's operators, or else from the previous job with that name. It sets nothing while nodes of earlier builds, which
-// would decide differently, also accept submissions.
+// from the snapshot's operators, or else from the previous job with that name. It sets nothing while the cluster may include older
+// nodes, because they would choose differently for the same submission.
 func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
 	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil
@@ -279,7 +279,7 @@ func (j *jobService) Describe(_ context.Context, r *holdfastv1.DescribeRequest) 
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	// Watch leaves this out, because it would otherwise add up all jobs whenever one job changes.
+	// Only Describe reports usage. Watch omits it, because Watch would have to sum the usage of all jobs whenever one job changes.
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		d.Usage = append(view.UsageOf(d.Summary.JobId), d.Usage...)
 	})
@@ -294,7 +294,7 @@ func (j *jobService) describe(job string) (d *holdfastv1.JobDescription, e *hold
 		}
 		d = view.Describe(id)
 		view.StateSizes(id, d, func(subtask uint64, state uint32) (int64, int64) {
-			bytes, entries, err := k.LiveBytes(subtask, state, j.s.node.Now().UnixMilli()) // an idle job removes nothing that has expired
+			bytes, entries, err := k.LiveBytes(subtask, state, j.s.node.Now().UnixMilli()) // an idle job still stores expired entries, which must not be counted
 			if err != nil {
 				return 0, 0 // no state yet
 			}
@@ -345,8 +345,8 @@ func (j *jobService) Resume(ctx context.Context, r *holdfastv1.ResumeRequest) (*
 	return &holdfastv1.ResumeResponse{Status: res.JobStatus}, nil
 }
 
-// requestID gives a call an id, so that it is applied once however often this
-// node has to send it.
+// requestID returns the id of a request, generating one if `given` is empty. The id ensures that the request is applied only once,
+// even if this node resends it.
 func requestID(given string) (string, error) {
 	if len(given) > link.MaxIDBytes {
 		return "", failure.InvalidRequest("request_id", fmt.Sprintf("the request id has %d characters, at most %d are allowed", len(given), link.MaxIDBytes))
@@ -409,7 +409,7 @@ func (j *jobService) DescribeCheckpoint(_ context.Context, r *holdfastv1.Describ
 	return out, nil
 }
 
-// Watch implements holdfastv1.JobService. It follows this node's own state.
+// Watch implements holdfastv1.JobService. It reports changes as this node applies them.
 func (j *jobService) Watch(r *holdfastv1.WatchRequest, stream grpc.ServerStreamingServer[holdfastv1.WatchResponse]) error {
 	id, err := j.find(stream.Context(), r.Job)
 	if err != nil {

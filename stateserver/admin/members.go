@@ -189,8 +189,8 @@ func (c *clusterService) TransferLeadership(ctx context.Context, r *holdfastv1.T
 	return &holdfastv1.TransferLeadershipResponse{Leader: c.memberOf(c.s.node.LeaderID())}, nil
 }
 
-// transferPatience is how long a transfer is retried. The library gives the other node only one election timeout to catch up and be
-// elected.
+// transferPatience is how long a leadership transfer is retried. Retries are needed because the Raft library gives the target node
+// only one election timeout to catch up and be elected.
 const transferPatience = 10 * time.Second
 
 // transfer hands over leadership, and waits until this node knows the new leader. If leadership went to a node other than the
@@ -273,7 +273,7 @@ func (s *Services) strangers() []string {
 }
 
 func (s *Services) forgetOnce(ctx context.Context) {
-	// A barrier wakes all nodes, so it is only taken when there seems to be work.
+	// A barrier wakes all nodes, so issue one only if there seem to be records to drop.
 	if len(s.strangers()) == 0 || s.node.Barrier(ctx) != nil {
 		return
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// readRestore reads the snapshot that a job is to start from. If that fails, the submission may still join an existing job, but
-// must not create one. The result then lacks the hash, without which the log refuses to create a job.
+// readRestore reads the snapshot that a job is to start from. If reading fails, the submission may still join an existing job, but
+// must not create one. To enforce that, readRestore then returns a restore point without the snapshot's hash, and the log refuses
+// to create a job from such a restore point.
 func (j *jobService) readRestore(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if from == nil {
 		return nil, nil, nil

@@ -64,8 +64,8 @@ func formatOf(k *holdfastv1.SinkSpec) map[string]string {
 	return format
 }
 
-// newestSchemas returns "" if the registry is unreachable, which does not refuse the job (rule K9). Publishers then ask the
-// registry themselves.
+// newestSchemas returns the ids of the newest registered schemas for a sink. If the registry is unreachable, it returns "" and the
+// job is still accepted (rule K9). Publishers then query the registry themselves.
 func (j *jobService) newestSchemas(ctx context.Context, k *holdfastv1.SinkSpec) (ids string, err error) {
 	format, err := messageformat.ForSink(formatOf(k), k.Topics)
 	if err != nil {

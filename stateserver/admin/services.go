@@ -35,7 +35,7 @@ type Config struct {
 	MetricsAddress string
 	// StandbySlots counts the free slots of a job. It works only on the leader.
 	StandbySlots func(m *coordinator.View, job string) int
-	// Missing says what a job needs from its programs before it can run. It works only on the leader.
+	// Missing describes what a job is still waiting for from its programs before it can run. It works only on the leader.
 	Missing func(m *coordinator.View, job string) string
 	// ShortOf returns how many slots a job's processes lack for the given parallelism overrides, and how many the job needs. It
 	// works only on the leader.

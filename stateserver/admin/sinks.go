@@ -166,8 +166,8 @@ func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfa
 	return nil
 }
 
-// checkSinks lets the connectors validate the sinks of a submission. For a new job they also look at their targets (rule K9). A process that
-// joins a running job must be able to start whatever the state of the target.
+// checkSinks has the connectors validate the sinks of a submission. For a new job, the connectors also probe their targets (rule
+// K9). They skip the probe for a process that joins a running job, which must be able to start even if a target is broken.
 func (s *Services) checkSinks(ctx context.Context, spec *holdfastv1.JobSpec) *holdfastv1.Error {
 	for _, o := range spec.Operators {
 		if !connector.Published(o.Sink) {

@@ -203,8 +203,8 @@ func (t *stateService) VerifySnapshot(r *holdfastv1.VerifySnapshotRequest, out g
 	}}})
 }
 
-// `subsumed` returns an error if a snapshot is a checkpoint of this cluster that has been subsumed, in which case missing files are
-// expected. It returns nil if the files should exist, or if that is unknown.
+// `subsumed` returns an error if m describes a checkpoint of this cluster that newer checkpoints have replaced, so that its files
+// are expected to be missing. It returns nil if the files should exist, or if that is unknown.
 func (t *stateService) subsumed(ctx context.Context, m *holdfastv1.CheckpointMetadata) (e *holdfastv1.Error) {
 	if m.Kind != holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {
 		return nil

@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// Bounds of one answer of the state service.
+// These constants limit the size of one response of the state service.
 const (
 	defaultPage   = 1_000
 	maxPage       = 10_000
@@ -78,8 +78,8 @@ func (t *stateService) reader(sel *holdfastv1.StateSelector) (*query.Reader, err
 	return &query.Reader{Node: t.s.node, States: t.s.states, Source: source}, failure.Status(e)
 }
 
-// finalReadError reports an unreachable checkpoint as RESTORE_FAILED. Get and Scan go through the leader, and there UNAVAILABLE would be
-// retried until it became NO_LEADER.
+// finalReadError reports an unreachable checkpoint as RESTORE_FAILED instead of UNAVAILABLE. Get and Scan are forwarded to the
+// leader, and forwarding would retry UNAVAILABLE until the call failed with NO_LEADER.
 func finalReadError(sel *holdfastv1.StateSelector, err error) error {
 	if s := status.Convert(err); sel.CheckpointId != 0 && s.Code() == codes.Unavailable {
 		return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, s.Message()))
@@ -191,7 +191,7 @@ func appendRow(out *holdfastv1.ScanResponse, row *internalv1.StateRow, keysOnly 
 	}
 }
 
-// `repeats` reports whether the last entry has the same key, as happens when a large list or map comes in parts.
+// `repeats` reports whether the last of the entries has the given key. That happens when a large list or map arrives in parts.
 func repeats(entries []*holdfastv1.StateEntry, key []byte) bool {
 	n := len(entries)
 	return n > 0 && bytes.Equal(entries[n-1].Key, key)

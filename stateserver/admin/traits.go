@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// withTraits returns a copy of a submitted specification that has the traits of this node's connectors, whatever traits the client
-// has sent. If the cluster version predates traits, the copy has none and may use only the connectors that nodes recognize by name.
+// withTraits returns a copy of a submitted specification with the traits that this node's connectors report. It discards any traits
+// that the client sent. If the cluster version predates traits, the copy has no traits, and the job may use only the connectors
+// that nodes recognize by name.
 func (s *Services) withTraits(submitted *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	spec := proto.CloneOf(submitted)
 	for _, o := range spec.GetOperators() {
@@ -52,8 +53,8 @@ func fieldOfConnector(o *holdfastv1.Operator) string {
 	return fmt.Sprintf("operators[%q].source", o.Uid)
 }
 
-// renewTraits replaces the traits of a sink that comes from a redirection, which may have made them outdated, or from a snapshot,
-// which anybody may have written. A sink without traits stays without them.
+// renewTraits recomputes the traits of a sink that comes from a redirection or a snapshot. A redirection may have made the traits
+// outdated, and anybody may have written a snapshot. A sink without traits is left unchanged.
 func (s *Services) renewTraits(k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	if k.GetTraits() == nil {
 		return nil

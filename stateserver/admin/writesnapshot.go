@@ -100,8 +100,8 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 	}, nil
 }
 
-// mayWrite authorizes writing a savepoint, which belongs to the job whose name it bears. If that name differs from the one in the
-// base snapshot, the new job would receive the sinks of the base's job.
+// mayWrite checks that the caller may write a savepoint for the named job. If the savepoint builds on another job's snapshot, the
+// caller must also be allowed to restore from that job, because the new job would receive that job's sinks.
 func mayWrite(ctx context.Context, job string, base *snapshots.Reader) *holdfastv1.Error {
 	if base != nil {
 		m := base.Metadata()

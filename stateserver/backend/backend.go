@@ -37,8 +37,8 @@ type Backend interface {
 	// Open makes the empty working state of one attempt of a subtask.
 	Open(ctx context.Context, spec Spec) (State, error)
 	// ReadSnapshot reads a snapshot that this backend wrote in any process, without a State. Exports and tools use it. It keeps a
-	// bounded number of entries in memory whatever the snapshot's size, and uses the disk only in a directory of its own. Errors:
-	// those of files, and ErrDamaged.
+	// bounded number of entries in memory whatever the snapshot's size, and uses the disk only in a directory of its own. It
+	// returns ErrDamaged or an error from `files`.
 	ReadSnapshot(ctx context.Context, spec Spec, files Files, handles []*holdfastv1.StateHandle) (Entries, error)
 	// Close shuts the backend down. Every State has been closed by then.
 	Close() error
@@ -56,12 +56,12 @@ type Spec struct {
 	Name string
 	// Space describes the subtask's key groups and limits, and the number, kind and type of each state.
 	Space keyedstate.SpaceConfig
-	// Room is called before the State writes n bytes to the disk. It waits while the node has no room, and fails if the State is to
-	// be closed meanwhile. It may be nil. Files are charged to the job if they are in a directory of Env.Dir whose name begins with
+	// Room is called before the State writes n bytes to the disk. It blocks while the disk has no room, and fails if the State is
+	// about to be closed. It may be nil. The job is charged for the files in any subdirectory of Env.Dir whose name begins with
 	// Name.
 	Room func(n int) error
-	// Yield is called between the steps of work that can wait, such as a compaction. It pauses for a bounded time while the job takes a
-	// checkpoint. It may be nil.
+	// Yield is called between the steps of background work, such as a compaction. It pauses for a bounded time while the job takes
+	// a checkpoint. It may be nil.
 	Yield func()
 	// Lifetime ends when the State is about to be closed, so that calls which wait for a file return. It may be nil.
 	Lifetime context.Context
@@ -88,8 +88,9 @@ type State interface {
 	// Load adds entries to a state that so far has only been filled by Load. It skips entries outside the state's key groups. The
 	// entries arrive in the order of Entries.
 	Load(ctx context.Context, from Entries) error
-	// Restore sets an empty state to a snapshot that this backend wrote for the same key groups. It may use a file that an earlier
-	// State left in Env.Dir, if its size and hash match (task-local recovery). Errors: those of files, and ErrDamaged.
+	// Restore fills an empty state from a snapshot that this backend wrote for the same key groups. It may reuse a file that an
+	// earlier State left in Env.Dir, if the file's size and hash match (task-local recovery). It returns ErrDamaged or an error
+	// from `files`.
 	Restore(ctx context.Context, files Files, handles []*holdfastv1.StateHandle) error
 	// Close releases all of the state's memory and files. A backend may keep files of its newest checkpoints for Restore;
 	// Backend.Close removes those.
@@ -98,9 +99,9 @@ type State interface {
 
 // InMemory is a State that takes memory of its own, beyond Env.CacheBytes. The node charges it to the job.
 type InMemory interface {
-	// OnResize is called once, before anything else. The state calls the function `resized` with its size in bytes whenever that size
-	// has changed. An error from that function ends Restore and Load. Apply ignores the error, since the owner will not call Apply
-	// again.
+	// OnResize is called once, before any other method. From then on, the state calls `resized` with its size in bytes whenever
+	// that size has changed. An error from `resized` aborts Restore and Load. Apply ignores such an error, since the owner will not
+	// call Apply again.
 	OnResize(resized func(bytes int64) error)
 }
 
@@ -136,8 +137,8 @@ type Files interface {
 	// name; the file's own name includes the fencing token, so that no two attempts write the same file. If the storage has no
 	// files (jobmanager), or the content is small, the handle from Commit holds the bytes inline.
 	Create(ctx context.Context, name, format string, shared bool) (Writer, error)
-	// Open opens one part of a snapshot for reading. If the file's size or hash differs from the handle's, the reader returns an
-	// error that names the file instead of io.EOF.
+	// Open opens one part of a snapshot for reading. If the file's size or hash differs from the handle's, the reader ends with an
+	// error that names the file, not with io.EOF.
 	Open(ctx context.Context, h *holdfastv1.StateHandle) (io.ReadCloser, error)
 }
 

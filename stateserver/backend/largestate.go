@@ -25,8 +25,8 @@ type Viewer interface {
 
 // Adopter is a State that can start from the files of other subtasks (rule F8).
 type Adopter interface {
-	// Adopt is like Restore for the snapshots of all subtasks whose key groups overlap those of this state. Load may then add the states
-	// that no donor has.
+	// Adopt is like Restore, but takes the snapshots of all subtasks whose key groups overlap this state's. Afterwards, Load may
+	// add the named states that no donor supplies.
 	Adopt(ctx context.Context, files Files, donors []Donor) error
 }
 

@@ -230,5 +230,6 @@ func (s *Schedule) List(ctx context.Context) *holdfastv1.ListBackupsResponse {
 	return out
 }
 
-// listTimeout is shorter than the time for which a node waits for the leader's answer.
+// listTimeout is the timeout for listing the backup directory. It is shorter than the time for which a node waits for the leader's
+// answer.
 const listTimeout = 8 * time.Second

@@ -59,13 +59,14 @@ type Source interface {
 // Sink is a kind of exactly-once sink.
 type Sink interface {
 	Kind
-	// Traits is like [Source.Traits]. Every sink except Kafka's is gathered.
+	// Traits is like [Source.Traits]. Every sink except Kafka's sets Gathered, which means that all its subtasks share one target
+	// and one sink id.
 	Traits(Spec) *holdfastv1.SinkTraits
 	// Open returns the target of one sink id. The target need not be connected yet.
 	Open(context.Context, Assignment, Spec, *Env) (publish.Target, error)
 }
 
-// Direct is a sink that subtasks can also write themselves, with a weaker guarantee than exactly once.
+// Direct is a sink to which subtasks can also write directly, with a weaker guarantee than exactly once.
 type Direct interface {
 	// OpenDirect returns the sink and, if the specification has a format, the function that applies that format.
 	OpenDirect(context.Context, Spec, DirectOptions, *Env) (sink.Sink, Encode, error)
@@ -86,7 +87,7 @@ type Encode func(*sink.Record) error
 
 // Prober is a sink that probes its target when a job is submitted (rule K9).
 type Prober interface {
-	// Probe returns an error if the target is reachable and cannot take the sink's output.
+	// Probe returns an error if the target is reachable but cannot accept the sink's output.
 	Probe(context.Context, Spec, *Env) error
 }
 

@@ -43,7 +43,7 @@ func (*Env) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", address)
 }
 
-// ec2MetadataV6 is a metadata service outside the link-local ranges.
+// ec2MetadataV6 is the IPv6 address of EC2's metadata service. It is not link-local, so it must be refused separately.
 var ec2MetadataV6 = netip.MustParseAddr("fd00:ec2::254")
 
 // checkAddress validates an IP address and port, after the host name was resolved.

@@ -116,7 +116,7 @@ func Published(spec *holdfastv1.SinkSpec) bool {
 	return spec.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 }
 
-// Probe asks the target of a valid sink whether it can take the output. A target that does not answer in time passes.
+// Probe asks the target of a valid sink whether it can accept the output. It returns nil if the target does not answer in time.
 func (t *Table) Probe(ctx context.Context, spec *holdfastv1.SinkSpec) error {
 	p, ok := t.Sinks[spec.GetConnector()].(Prober)
 	if !ok {

@@ -19,7 +19,7 @@ import (
 const (
 	// pendingPause is the time between two tries to begin a checkpoint while another one is pending.
 	pendingPause = 100 * time.Millisecond
-	// receiptLife is how long a page says that an action was done.
+	// receiptLife is how long after an action a page still shows the message that the action was done.
 	receiptLife = time.Minute
 )
 
@@ -30,8 +30,8 @@ type action struct {
 	// `offered` reports whether the job's header shows the action's button.
 	offered  func(*job) bool
 	question func(*job) (block, error)
-	// The function `do` performs the action, and returns the id of the operation that it started, if any. Otherwise the user is sent
-	// to the action's tab, which shows the text in the field `done`.
+	// The function `do` performs the action. If the action starts an operation, `do` returns the operation's id. If not, the user
+	// is sent to the action's tab, which shows the text in the field `done`.
 	do        func(j *job, request string) (operation string, err error)
 	tab, done string
 }
@@ -128,7 +128,8 @@ func (j *job) justDone() *action {
 	return a
 }
 
-// inTurn starts an operation once the pending checkpoint, usually a periodic one, has ended.
+// inTurn calls `begin` to start an operation, and returns the operation's id. While a checkpoint is pending, usually a periodic
+// one, inTurn retries for up to longWait.
 func inTurn(j *job, request string, begin func(request string) (interface{ GetOperationId() string }, error)) (string, error) {
 	for try, end := 0, time.Now().Add(longWait); ; try++ {
 		begun, err := begin(fmt.Sprintf("%s-%d", cmp.Or(request, rand.Text()), try))

@@ -195,7 +195,7 @@ func checkpointPage(j *job, p *page) error {
 		return refusal(http.StatusNotFound, "“%s” is not the number of a checkpoint.", plain(cut(j.r.PathValue("id"), 200)))
 	}
 	d, err := ask(j.visit, j.jobs.DescribeCheckpoint, &holdfastv1.DescribeCheckpointRequest{Job: j.id(), CheckpointId: n})
-	// An ended checkpoint stays on the page, although the history soon forgets it.
+	// Stop updating the page once the checkpoint has ended, because the history soon drops the checkpoint.
 	p.Live = d.GetCheckpoint().GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ type Console struct {
 	sessions *sessions
 	probes   probes
 	streams  atomic.Int32
-	// `comparing` is a semaphore that is held while two states are in memory.
+	// `comparing` is a semaphore that a comparison holds while it has two states in memory.
 	comparing chan struct{}
 
 	open  context.Context

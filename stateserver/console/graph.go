@@ -15,12 +15,13 @@ const (
 	boxWidth = 188
 	// boxBase is the height of a box without its operators, each of which takes a line.
 	boxBase, lineHeight = 84, 17
-	// laneWidth is the room that an edge takes in a layer that it passes through.
+	// laneWidth is the space reserved for an edge in each layer that the edge passes through.
 	laneWidth = 16
 	margin    = 12
 	// namesShown and nameLength limit the number and the length of the names in a box.
 	namesShown, nameLength = 4, 21
-	// A drawing up to these widths is scaled down to fit. A wider one scrolls.
+	// These are the widths up to which a drawing is scaled down to fit, for the left-to-right and the top-to-bottom layout. A wider
+	// drawing scrolls.
 	fitWidthAcross, fitWidthDown = 1300, 460
 )
 

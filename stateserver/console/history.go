@@ -17,8 +17,8 @@ const (
 
 type sample = holdfastv1.JobSample
 
-// `figures` lists the charts of a job. Each chart's `value` function returns nil if the figure is unknown. For the first sample,
-// that function receives the same sample as the previous one.
+// `figures` lists the charts of a job. Each chart's `value` function computes a point from a sample and the previous sample, and
+// returns nil if the figure is unknown. The first sample is passed as both.
 var figures = []struct {
 	title  string
 	format func(float64) string

@@ -19,7 +19,7 @@ const (
 	agentSilence = 15 * time.Second
 )
 
-// The probes find the voters that are down, which the services do not report.
+// probes detects which voters are down by connecting to them, because the services do not report that.
 type probes struct {
 	mu      sync.Mutex
 	at      time.Time

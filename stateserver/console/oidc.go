@@ -22,8 +22,8 @@ import (
 const (
 	// callbackPath is where the issuer sends the browser back to.
 	callbackPath = "/sign-in/callback"
-	// Google refuses the scope offline_access. It gives a refresh token for access_type=offline, and only when it has asked for
-	// consent.
+	// google is the URL of Google's issuer, which needs special handling. Google refuses the scope offline_access. It gives a
+	// refresh token only for access_type=offline, and only when it has asked for consent.
 	google = "https://accounts.google.com"
 	// issuerWait bounds an exchange with the issuer.
 	issuerWait = 10 * time.Second
@@ -78,7 +78,7 @@ func finishOIDC(v *visit) (*page, error) {
 	return v.signIn(s, next)
 }
 
-// renewal returns a function that gets new ID tokens with a refresh token, because many issuers make them valid for only minutes.
+// renewal returns a function that uses a refresh token to get new ID tokens. Many issuers' ID tokens are valid for only minutes.
 func renewal(client *oauth2.Config, refresh string, guard Guard) func(context.Context) (string, time.Time, error) {
 	return func(ctx context.Context) (string, time.Time, error) {
 		ctx, cancel := toIssuer(ctx, guard)
@@ -101,7 +101,7 @@ func idToken(answer *oauth2.Token, err error) (string, error) {
 	if token, _ := answer.Extra("id_token").(string); token != "" {
 		return token, nil
 	}
-	return "", errors.New("its answer has no ID token")
+	return "", errors.New("the token response from the OIDC issuer contains no ID token")
 }
 
 // toIssuer returns a context that gives requests to the issuer a timeout, and the CAs that the guard trusts.

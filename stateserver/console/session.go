@@ -25,7 +25,8 @@ const (
 	formTokenField = "form_token"
 )
 
-// `session` represents one sign-in. The token stays on the node, because browsers send cookies to every port of a host.
+// `session` represents one sign-in. The token is kept on the node and not in a cookie, because browsers send cookies to every port
+// of a host.
 type session struct {
 	began time.Time
 	// signOutURL is the issuer's URL for ending its own session, or nil if the issuer has none.

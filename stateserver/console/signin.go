@@ -92,7 +92,8 @@ func signOut(v *visit) (*page, error) {
 	query.Set("id_token_hint", s.token)
 	s.mu.Unlock()
 	to.RawQuery = query.Encode()
-	// A redirect would count as the target of the form, and the content policy allows no other site there.
+	// Use a Refresh header, not a redirect. A redirect would count as the form's target, and the content policy forbids forms that
+	// target another site.
 	v.w.Header().Set("Refresh", "0; url="+to.String())
 	return &page{Title: "Signed out", Narrow: true, Notices: []notice{
 		{Tone: warn, Text: "You are signed out of the console, but may still be signed in at the issuer.", Link: link{Text: "Sign out at " + to.Host, Path: to.String()}},

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
-// `asks` reports whether a sink needs a manual decision.
+// `asks` reports whether a sink has lost its marker, so that the user must decide how to continue.
 func asks(s *holdfastv1.SinkDescription) bool {
 	return s.GetProblem().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }

@@ -191,7 +191,7 @@ func rowTable(row values.Map) *table {
 	return t
 }
 
-// addRows adds the first rows of a key, so that one key cannot push the others off the page.
+// addRows adds at most `most` rows of a key to the table, so that one key cannot push the others off the page.
 func addRows(t *table, e entry, rows values.Rows, most int) {
 	for i, row := range rows[:min(len(rows), most)] {
 		cells := []cell{e.keyCell()}

@@ -114,8 +114,8 @@ reports every error in a file.`,
 	return cmd, started
 }
 
-// joinAddress picks up the address after --join. The flag may also appear without a value, so the library treats an address after a
-// space as an argument.
+// joinAddress reads the address that follows --join. Because the flag's value is optional, the flag library treats an address after
+// a space as a positional argument.
 func joinAddress(cmd *cobra.Command, args []string) error {
 	join := cmd.Flags().Lookup("join")
 	if len(args) == 1 && join.Changed && join.Value.String() == join.NoOptDefVal && strings.Contains(args[0], ":") {

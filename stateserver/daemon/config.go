@@ -76,7 +76,7 @@ type Config struct {
 	// ReconnectGrace is how long the process of a broken stream may take to reconnect before its subtask is reassigned.
 	ReconnectGrace time.Duration
 	// TakeOverTimeout is how long a new version of a program waits for the active version's final checkpoint. StandByTime is how
-	// long an older version stands by after the last process of the newest version is gone.
+	// long an older version remains on standby after the last process of the newest version is gone.
 	TakeOverTimeout, StandByTime time.Duration
 	// DrainTimeout is how long a closing node waits for the checkpoints at which its subtasks move.
 	DrainTimeout time.Duration

@@ -179,8 +179,9 @@ func (d *Daemon) IsLeader() bool { return d.store.IsLeader() }
 // Snapshot takes a snapshot of the log now.
 func (d *Daemon) Snapshot() error { return d.store.Snapshot() }
 
-// Close drains the node: it hands over leadership, moves the workers away, and then stops. With this order, other nodes can reach
-// the next leader while this node still answers, and workers resume under a leader that stays.
+// Close drains the node: it hands over leadership, moves the workers away, and then stops. Leadership goes first so that other
+// nodes can reach the next leader while this node still answers, and so that workers resume under a leader that is not about to
+// stop.
 func (d *Daemon) Close() error {
 	within := func(limit time.Duration, step func(context.Context)) {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)

@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// busyGarbage is how much a busy node may allocate between two garbage collections, however small its heap is. By default Go
-	// collects whenever the heap has doubled, which happens dozens of times a second on a node that only forwards records.
+	// busyGarbage is the minimum number of bytes that a busy node allocates between two garbage collections. By default Go collects
+	// whenever the heap has doubled. On a node that only forwards records, the heap is so small that this happens dozens of times a
+	// second.
 	busyGarbage = 48 << 20
 	// busyRate is how many bytes a second a node must allocate to count as busy.
 	busyRate = 64 << 20

@@ -23,8 +23,9 @@ type memoryLimit struct {
 // goMemoryVariable is the variable that sets the Go runtime's memory limit.
 const goMemoryVariable = "GOMEMLIMIT"
 
-// fitMemory adapts the node to the memory limit of its process, unless the user has configured that, and logs one line about it. It
-// makes the Go runtime collect earlier near the limit, and sizes the caches of the state backends as a share of the heap.
+// fitMemory adapts the node's memory settings to the memory limit of its process, and logs the result. It makes the Go runtime
+// collect earlier near the limit, and sizes the caches of the state backends as a share of the heap. It leaves explicitly
+// configured settings unchanged.
 func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	limit := findMemoryLimit("/")
 	if limit.bytes != math.MaxInt64 && os.Getenv(goMemoryVariable) == "" {
@@ -37,8 +38,8 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	log.Info("memory", "limit", mebibytes(limit.bytes), "limited_by", limit.by, "go_limit", mebibytes(debug.SetMemoryLimit(-1)), "budget", mebibytes(cfg.memoryBudget()), "state_cache", mebibytes(cfg.StateCacheBytes))
 }
 
-// heapWithin returns the heap size for the given memory limit. It leaves half of a small limit, or 1 GiB of a large one, for what
-// Go does not count: thread stacks, its own tables, and allocations during a collection.
+// heapWithin returns the heap size for the given memory limit. It reserves half of a small limit, or 1 GiB of a large one, for
+// memory that Go does not count: thread stacks, the runtime's own tables, and allocations during a collection.
 func heapWithin(limit int64) int64 { return max(limit/2, limit-1<<30) }
 
 // memoryBudget returns the memory that jobs may use. Unless the user has set it, that is two thirds of the heap. The rest is for
@@ -55,7 +56,8 @@ func (c Config) memoryBudget() int64 {
 }
 
 // defaultCache returns the cache size to use if the user has set none. That is the larger of the usual size and a fifth of the
-// budget, capped by what the heap allows. The filters and indexes of about 13 GB of state fill 256 MiB by themselves.
+// budget, capped by what the heap allows. Large states need a large cache: the filters and indexes alone take 256 MiB for about 13
+// GB of state.
 func defaultCache(usual, budget, heap int64) int64 {
 	const unknown = math.MaxInt64 / 2 // a budget this large says that the memory of the machine is not known
 	if budget < unknown {

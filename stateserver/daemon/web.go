@@ -22,8 +22,8 @@ const (
 	webIdleTimeout = 2 * time.Minute
 	webHeaderBytes = 64 << 10
 	// webStreamBytes is the number of body bytes that HTTP/2 buffers for a request whose handler is not reading yet. webConnBytes
-	// is the corresponding limit for a connection. It has room for all waiting requests, so that they cannot block the one that is
-	// being read.
+	// is the corresponding limit for a connection. It is large enough for all waiting requests, so that they cannot block the
+	// request that is being read.
 	webStreamBytes, webConnBytes = 128 << 10, 16 << 20
 	// webGrace is how long a closing node lets requests finish.
 	webGrace = 100 * time.Millisecond
@@ -146,8 +146,9 @@ func (p *webPort) serve(h http.Handler) {
 	}()
 }
 
-// localNamesOnly blocks DNS rebinding: a foreign web page whose host name resolves to this machine would count as the same origin.
-// With TLS, the certificate prevents that.
+// localNamesOnly wraps a handler so that it accepts only requests addressed to localhost or to an IP address. This blocks DNS
+// rebinding, in which a foreign web page resolves its own host name to this machine and so counts as the same origin. With TLS, the
+// certificate prevents that attack.
 func localNamesOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, err := net.SplitHostPort(r.Host)

@@ -50,8 +50,8 @@ type Client interface {
 	Watermark(m watermark.Mark)
 	// Answered acknowledges the client's messages that have an edge_id, up to the given sequence number.
 	Answered(throughOutputSeq uint64)
-	// CutDue reports that the checkpoint's Barrier may be sent to the client once this node sees the checkpoint pending. Either the
-	// barriers are aligned, or the checkpoint is taken unaligned.
+	// CutDue reports that the subtask is ready to cut the checkpoint: either the barriers are aligned, or the checkpoint is taken
+	// unaligned. The Barrier may be sent to the client once this node sees the checkpoint as pending.
 	CutDue(checkpoint uint64)
 	// Failed reports that the attempt cannot continue.
 	Failed(e *holdfastv1.Error)
@@ -104,8 +104,8 @@ func New(c Config) *Exchange {
 	return &Exchange{cfg: c, limits: defaultLimits, open: map[*Port]bool{}, ports: map[uint64]*Port{}, early: map[uint64]*early{}, ended: map[uint64]ended{}, lingering: map[*sender]bool{}, links: map[string]*nodeLink{}}
 }
 
-// Open opens the port of an attempt (rule X3). Call it once for a log entry that assigns the attempt to this process and to a stream that
-// still exists.
+// Open opens the port of an attempt (rule X3). Call it once for each log entry that assigns the attempt to this process, provided
+// that the assigned stream still exists.
 func (x *Exchange) Open(a Assignment, c Client) *Port {
 	p := &Port{x: x, Assignment: a, client: c, pokes: make(chan struct{}, 1), done: make(chan struct{})}
 	p.out = newSender(x, p, &a)
@@ -207,9 +207,9 @@ func (x *Exchange) keep(w way, f *frame, from origin) (p *Port, through uint64) 
 	return nil, 0
 }
 
-// Sweep drops the data of epochs that have ended. Call it once a second. The function epochOf returns the epoch of the newest entry
-// that this node has applied for a subtask, even a finished one. If the job has ended or is not in the log, epochOf returns the
-// index that this node has applied, since any later entry has a higher one.
+// Sweep drops the data of epochs that have ended. Call it once a second. epochOf must return the epoch of a subtask's newest log
+// entry that this node has applied, even if the subtask has finished. If the job has ended or is not in the log, epochOf must
+// return this node's applied index, since any later entry has a higher epoch.
 func (x *Exchange) Sweep(epochOf func(subtask uint64) uint64) {
 	x.mu.RLock()
 	now := map[uint64]uint64{}

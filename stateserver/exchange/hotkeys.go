@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// manyLooks is roughly how many keys are sampled between two calls of the method `take`. A fast subtask samples only some of its
-	// keys.
+	// manyLooks is roughly how many keys are sampled between two calls of the method `take`. A fast subtask samples only some of
+	// its keys; firstEvery is the initial sampling interval, in records.
 	manyLooks, firstEvery = 1000, 32
 	// maxCounted limits the number of keys that are counted. maxKeyShown limits the number of bytes that are kept of each key.
 	maxCounted, maxKeyShown = 64, 100
-	// fewLooks is the minimum sample size for a meaningful share. hotPercent is the share from which a key is hot.
+	// fewLooks is the minimum number of sampled keys before any key is reported as hot. A key is hot if it makes up at least
+	// hotPercent percent of the sample.
 	fewLooks, hotPercent = 50, 10
 	maxHot               = 3
 )

@@ -9,9 +9,10 @@ import (
 )
 
 // An input has a fixed cost for the client, such as a round trip for state or a call of a batch function. Inputs are therefore made
-// as large as the waiting frames allow, and the window W follows the client's throughput, not the waiting time of records.
+// as large as the waiting frames allow. The size of the flow-control window (W in rule X5) depends on the client's throughput, not
+// on how long records wait.
 
-// maxPassed limits how many frames the records of an input may overtake.
+// maxPassed is the maximum number of queued frames that `gather` may skip while it collects the frames of one edge into an input.
 const maxPassed = 256
 
 // hasRoom reports whether the client can take another input. While the client is busy with an input, small frames accumulate. The
@@ -75,7 +76,7 @@ func isLate(b *holdfastv1.OutputBatch, time int64) bool {
 	return time != watermark.None && (len(b.TimestampsMs) == 0 || slices.Min(b.TimestampsMs) <= time)
 }
 
-// pace measures the client's throughput since the window W was last set.
+// pace measures the client's throughput since the flow-control window W (rule X5) was last set.
 type pace struct {
 	bytes int
 	busy  time.Duration
@@ -85,12 +86,13 @@ type pace struct {
 	quickest time.Duration
 }
 
-// An input may take seconds however few records it has, as with asynchronous calls. Processing W bytes may then take fixedShare
-// times as long as the quickest input, up to longestHorizon. Otherwise such a client would get its records one by one.
+// These constants extend limits.horizon for a client that takes seconds for each input however few records it holds, as with
+// asynchronous calls. The horizon grows to fixedShare times the duration of the quickest input, up to longestHorizon. Otherwise
+// such a client would get its records one by one.
 const fixedShare, longestHorizon = 3, 30 * time.Second
 
-// `follow` records a processed input, and sets W to the amount that the client processes in limits.horizon. An aligned checkpoint
-// has to wait until that amount is processed. The caller holds mu.
+// `follow` records a processed input, and sets the flow-control window W to the amount that the client processes in limits.horizon.
+// An aligned checkpoint has to wait until that amount is processed. The caller holds mu.
 func (q *queue) follow(g *given) {
 	if q.limits.firstBytes == 0 {
 		return

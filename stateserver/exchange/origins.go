@@ -9,7 +9,8 @@ import (
 // Each record names the source split that it derives from (protocol 14.3). A batch has a table of splits with base offsets, and for
 // each record an index into that table and a relative offset. Batches from clients that do not track origins lack these columns.
 
-// sharedOrigins is the largest table of splits that the parts of a divided batch share without pruning it.
+// sharedOrigins is the largest table of splits that is kept whole when a batch is divided. From a larger table, each part drops the
+// splits that it does not use.
 const sharedOrigins = 16
 
 func hasOrigins(b *holdfastv1.OutputBatch) bool { return len(b.RecordOffsets) > 0 }

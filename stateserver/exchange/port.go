@@ -60,8 +60,8 @@ func (p *Port) Processed(throughInputSeq uint64) *holdfastv1.Error {
 	return p.in.done(throughInputSeq)
 }
 
-// Pending notifies the port that a checkpoint is pending, and how many bytes may be in flight at its cut; 0 means that the cut must be aligned
-// (rule X10). If all senders have finished, CutDue follows.
+// Pending notifies the port that a checkpoint is pending. mayFly is how many bytes may be in flight at the cut; 0 means that the
+// cut must be aligned (rule X10). If all senders have finished, the port then calls CutDue.
 func (p *Port) Pending(checkpoint uint64, mayFly int) {
 	if p.in != nil {
 		p.in.isPending(checkpoint, mayFly)

@@ -15,7 +15,8 @@ import (
 
 // limits holds the size limits of a queue.
 type limits struct {
-	// A frame is acknowledged once it is within the window W of rule X5. W starts at firstBytes and grows up to queueBytes.
+	// A frame is acknowledged once it is within the flow-control window (W in rule X5). W starts at firstBytes and grows up to
+	// queueBytes.
 	queueBytes, firstBytes int
 	// `horizon` is how long the client may take to process W bytes.
 	horizon time.Duration
@@ -63,7 +64,8 @@ type queue struct {
 	// been acknowledged.
 	line fifo[entry]
 	open int
-	// The field `window` is W. The field `short` is set if a frame has had to wait since W last changed.
+	// The field `window` is the flow-control window W, in bytes. The field `short` is set if a frame has had to wait since W last
+	// changed.
 	window int
 	short  bool
 	pace   pace
@@ -237,8 +239,8 @@ func (q *queue) release() {
 	q.heldBytes = 0
 }
 
-// advance acknowledges the frames that fit into the window (rule X5), and wakes the port if it has work. The caller itself delivers
-// the acknowledgements of the sender in the parameter `own`. The caller holds mu.
+// advance acknowledges the frames that fit into the window (rule X5), and wakes the port if it has work. Acknowledgements for the
+// sender `own` are left for the caller to deliver. The caller holds mu.
 func (q *queue) advance(own *inlet) {
 	q.account()
 	for q.open < q.line.len() {
@@ -266,7 +268,7 @@ func (q *queue) next() (*holdfastv1.Input, *watermark.Mark) {
 	if !q.begun || q.closed {
 		return nil, nil
 	}
-	// Unacknowledged frames are further back than the client's limit can reach.
+	// Only acknowledged frames matter here, because the client's limit is reached before the first unacknowledged frame.
 	for q.open > 0 || q.atEnd() {
 		first := records
 		if q.open > 0 {
@@ -443,7 +445,7 @@ func (q *queue) begin() {
 	q.port.wake()
 }
 
-// fail ends the attempt because frames are missing, which only a restart of the region can resend. The caller holds mu.
+// fail ends the attempt because frames are missing. Only a restart of the region can resend them. The caller holds mu.
 func (q *queue) fail(why string) {
 	if q.failed == nil {
 		q.failed = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "records between subtasks are missing: "+why)

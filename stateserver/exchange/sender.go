@@ -13,7 +13,8 @@ import (
 const (
 	// OutputsInFlight is the maximum number of unacknowledged messages with an edge_id that a client may have (U in rule X5).
 	OutputsInFlight = 8
-	// maxUnanswered limits the unacknowledged bytes of an attempt. One record may emit more than the window holds.
+	// maxUnanswered is the most unacknowledged bytes that an attempt may have; beyond that, Emit fails. It is far above the
+	// flow-control window, because one input record may produce more output than the window holds.
 	maxUnanswered = 256 << 20
 )
 

@@ -68,8 +68,8 @@ func (t *queueTime) come(in *inlet, m watermark.Mark) {
 	t.least.Set(in.index, m)
 }
 
-// `due` reports whether a watermark should be sent to the client. Only one is outstanding at a time, unless another input follows,
-// which must come after the watermark.
+// `due` reports whether a new watermark should be sent to the client. Normally only one watermark is outstanding at a time. If
+// `follows` is set, an input is about to be sent, and the watermark must precede it regardless.
 func (t *queueTime) due(follows bool) bool {
 	return t != nil && t.least.Mark() != t.told && (follows || t.marks == t.passed)
 }
@@ -129,8 +129,8 @@ func (p *Port) WatermarkPassed(m watermark.Mark) {
 	p.out.watermark(m)
 }
 
-// TimeAt returns the event time at a cut before a given input record. That is the newest watermark before which the client has processed every
-// record, whether or not its timers have fired.
+// TimeAt returns the event time at a cut before the given input. That is the newest watermark for which the client has processed
+// all preceding records, whether or not the watermark's timers have fired.
 func (p *Port) TimeAt(inputSeq uint64) watermark.Mark {
 	if p.in == nil || p.in.time == nil {
 		return watermark.Start

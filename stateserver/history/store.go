@@ -18,13 +18,15 @@ const (
 	Step = 5 * time.Second
 	// retention is how long a frame is kept.
 	retention = time.Hour
-	// maxSamples is the number of samples that 1,000 jobs produce in an hour.
+	// maxSamples is the most samples that the store holds; beyond that, the oldest frames are dropped. It is enough for an hour of
+	// 1,000 jobs.
 	maxSamples = 1000 * int(retention/Step)
 	// copySamples is the number of samples after which a response to another voter is cut off.
 	copySamples = 5000
 )
 
-// Store holds frames. Its zero value is empty, and it is safe for concurrent use.
+// Store holds frames, each of which contains the samples of all jobs at one time. The zero Store is empty, and it is safe for
+// concurrent use.
 type Store struct {
 	mu      sync.Mutex
 	frames  []frame // oldest first

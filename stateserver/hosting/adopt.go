@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// `adopt` lets st start from the files of the job that its own job continues from (rule F8). It returns the wanted states that must
-// be copied instead.
+// `adopt` initializes st directly from the checkpoint files of the job that st's job continues from (rule F8). It returns the
+// wanted states that cannot be adopted in this way and must be copied.
 func (m *States) adopt(ctx context.Context, sub *subject, st backend.State, r *snapshots.Reader, wanted []snapshots.Wanted) ([]snapshots.Wanted, error) {
 	adopter, ok := st.(backend.Adopter)
 	if !ok || sub.origin == nil || sub.origin.DirectoryID != sub.view.DirectoryID {

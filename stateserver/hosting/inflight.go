@@ -57,8 +57,9 @@ func (m *States) tryInFlight(ctx context.Context, log *slog.Logger, sub *subject
 	return all, m.checkEdges(sub, all)
 }
 
-// reroute addresses records to the input that takes them in this version of the job. That is an input of their operator or, if that
-// operator is gone, the input of the only new operator that reads from their sender. It returns false if there is no such input.
+// reroute addresses in-flight records to the input that receives them in this version of the job. That is an input of their
+// original operator. If that operator is gone, it is the input of the only new operator that reads from their sender. reroute
+// returns false if there is no such input.
 func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func(uid string) bool) bool {
 	if input, from, ok := coordinator.InputFor(spec, r.OperatorUid, r.Input, r.FromUid); ok {
 		r.Input, r.FromUid = input, from
@@ -79,8 +80,8 @@ func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func
 	return true
 }
 
-// checkEdges refuses in-flight records for an operator of the subtask's chain whose edge is gone, since they could not be
-// delivered.
+// checkEdges returns an error if in-flight records are addressed to an operator in the subtask's chain along an edge that no longer
+// exists. Such records could not be delivered.
 func (m *States) checkEdges(sub *subject, all []*holdfastv1.InFlight) error {
 	var inputs []coordinator.EdgeView
 	var head string

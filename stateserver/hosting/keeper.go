@@ -12,8 +12,8 @@ import (
 )
 
 // KeepCopies keeps the file store in step with the log until ctx ends (rules F1 and F5). It deletes the copies that no checkpoint
-// refers to. If `standby` is set, it also downloads the files for which this node is the keeper. It starts when caughtUp is closed,
-// because an outdated log would not list the newest files.
+// refers to. If `standby` is set, it also downloads the files of the subtasks for which this node keeps standby copies. It starts
+// when caughtUp is closed, because an outdated log would not list the newest files.
 func (m *States) KeepCopies(ctx context.Context, store *filestore.Store, caughtUp <-chan struct{}, standby bool) {
 	select {
 	case <-caughtUp:

@@ -54,8 +54,8 @@ func (m *States) tryOperatorState(ctx context.Context, sub *subject) ([]*holdfas
 }
 
 // operatorStatesBefore returns a function that reads an operator's states in the old subtasks, by index. If the parallelism is
-// unchanged and there is no union state, it reads only the subtask's own part, because the cost would be quadratic if every attempt
-// read all parts. The caller must call the returned `done` function when it has finished.
+// unchanged and there is no union state, that function reads only the subtask's own part. The cost would be quadratic if every
+// attempt read all parts. The caller must call the returned `done` function when it has finished.
 func (m *States) operatorStatesBefore(ctx context.Context, sub *subject) (old func(declared []coordinator.DeclaredOperatorState) ([]*holdfastv1.OperatorStates, error), done func(), err error) {
 	if sub.restore.From == nil {
 		all, err := m.ownOperatorStates(ctx, sub)

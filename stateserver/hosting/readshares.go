@@ -17,7 +17,7 @@ const (
 	processorShare = 0.25
 	// pauseShare is the fraction of time for which queries may block subtasks or the log.
 	pauseShare = 0.1
-	// shareBurst is how long an unused share can be saved up.
+	// shareBurst limits bursts of queries: a share that goes unused accumulates for at most this long.
 	shareBurst = time.Second
 	// callCost is the fixed RPC overhead that is charged to each read.
 	callCost = 100 * time.Microsecond

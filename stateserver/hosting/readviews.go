@@ -21,8 +21,8 @@ const (
 	maxViews = 32
 	// viewIdle is how long an unused view stays open.
 	viewIdle = time.Minute
-	// A read of a view that takes longer than viewCost plus rowCost for each row is assumed to have waited for files instead of
-	// using the CPU.
+	// viewCost and rowCost limit the CPU time that is charged for reading a view: viewCost plus rowCost for each row. A read that
+	// takes longer is assumed to have waited for files.
 	viewCost, rowCost = 10 * time.Millisecond, 50 * time.Microsecond
 )
 

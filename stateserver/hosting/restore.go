@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// The first and the longest pause between two attempts at a restore whose storage does not answer. The retries never stop: the job
-// waits for its storage.
+// These are the first and the longest pause between two tries of a restore while the storage does not answer. The retries never
+// stop: the job waits for its storage.
 const (
 	restoreRetryFirst = 200 * time.Millisecond
 	restoreRetryMax   = 10 * time.Second

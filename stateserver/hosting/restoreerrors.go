@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	// RestorePatience is how long a node retries a restore that the storage refuses, in case a mount appears, a role is renewed or
-	// a clock is set. After that the job is suspended, so that the user notices.
+	// RestorePatience is how long a node retries a restore that the storage refuses. The cause may go away, for example when a
+	// mount appears, a role is renewed or a clock is corrected. After that time the job is suspended, so that the user notices.
 	RestorePatience = 5 * time.Minute
-	// elsewhereAfter is the delay after which other nodes are asked whether they see the snapshot.
+	// elsewhereAfter is how long the storage may refuse a restore before this node asks other nodes whether they can see the
+	// snapshot.
 	elsewhereAfter = 3 * time.Second
-	// askWait is the timeout for each of those nodes.
+	// askWait is the timeout for asking one other node whether it can see the snapshot.
 	askWait = time.Second
 )
 
@@ -38,8 +39,8 @@ func (e Elsewhere) Error() string {
 // Unwrap returns the reason why this node cannot start the attempt.
 func (e Elsewhere) Unwrap() error { return e.Err }
 
-// seenBy returns the address of a voter that can see the files which an attempt starts from, or "". A job whose restarts are
-// limited is not moved, because moving uses up a restart.
+// seenBy returns the address of a voter that can see the files from which an attempt starts, so that the attempt can move there. It
+// returns "" if there is none. It also returns "" if the job's restarts are limited, because moving uses up a restart.
 func (m *States) seenBy(ctx context.Context, sub *subject) (address string) {
 	if !restartsForEver(sub.spec) {
 		return ""

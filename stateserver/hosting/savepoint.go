@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// delegateBytes is a threshold for the size of a subtask's files. From this size on, the node that has the files writes the
-	// subtask's part of a savepoint.
+	// delegateBytes is the threshold for delegating a savepoint. If a node holds more bytes of a subtask's files than this, that
+	// node writes the subtask's part of the savepoint.
 	delegateBytes = 8 << 20
-	// writerSilence is how long such a node may give no sign of life.
+	// writerSilence is how long a node that writes part of a savepoint may be silent before the request to it is cancelled.
 	writerSilence = 10 * time.Second
 )
 

@@ -21,11 +21,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 )
 
-// queueSize exceeds the number of frames that a stream may have open, so that its reader never waits for the state.
+// queueSize is the capacity of a state's task queue. It exceeds the number of frames that a stream may have open, so that the
+// stream's reader never waits for the state.
 const queueSize = 256
 
-// State is the working state of one attempt or, without checkpoints, of all attempts of a subtask. One goroutine runs the tasks of the owner's
-// stream in order; tasks of any other attempt are not started (rule H3).
+// State is the working state of one attempt of a subtask. In a job without checkpoints, all attempts of the subtask share it. One
+// goroutine runs the tasks of the owning attempt in order; tasks of any other attempt are not started (rule H3).
 type State struct {
 	m           *States
 	log         *slog.Logger

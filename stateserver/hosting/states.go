@@ -43,8 +43,8 @@ type Node interface {
 	Go(f func())
 }
 
-// States holds the working states of this process: those of subtasks whose streams are connected here, and those of subtasks without
-// checkpoints whose home is this node. The rules that comments cite are in docs/model.
+// States holds the working states of this process. These belong to subtasks whose streams are connected here, and to subtasks
+// without checkpoints whose state stays on this node (their home). The rules that comments cite are in docs/model.
 type States struct {
 	node        Node
 	log         *slog.Logger
@@ -147,8 +147,9 @@ func (m *States) Open(ctx context.Context, subtask, token uint64) (*State, error
 	return m.openSubject(ctx, sub)
 }
 
-// openSubject gives an attempt its state (rules C1 and W2): either the state in its home, or a new one from its restore point. Any
-// earlier state of the subtask on this host is closed first, after its current frame (rule H4).
+// openSubject gives an attempt its state (rules C1 and W2). That is either the state that this node has kept from the previous
+// attempt, or a new one from the restore point. Any other state of the subtask on this host is closed first, after its current
+// frame (rule H4).
 func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) {
 	sl := m.slot(sub.view.ID)
 	sl.mu.Lock()
@@ -194,8 +195,8 @@ func (m *States) isCurrent(sub *subject) (current bool) {
 	return current
 }
 
-// tellLoaded tells the log that the state is open. From then on checkpoints may begin (rule L1). Without
-// checkpoints the next attempt continues with this state instead of beginning from the snapshot again.
+// tellLoaded records in the log that the state is open. From then on checkpoints may begin (rule L1). In a job without checkpoints,
+// later attempts then continue with this state instead of loading the snapshot again.
 func (m *States) tellLoaded(ctx context.Context, sub *subject) error {
 	if !sub.view.Loading {
 		return nil

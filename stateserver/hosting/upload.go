@@ -33,8 +33,8 @@ type Ready struct {
 	divided bool
 }
 
-// Cut takes the snapshot for a checkpoint that still waits for it, and starts the upload (rule C4). Any upload of an older checkpoint is
-// cancelled first. An error ends the attempt.
+// Cut takes the subtask's snapshot and starts the upload, provided that the checkpoint is still waiting for it (rule C4). Any
+// upload of an older checkpoint is cancelled first. An error ends the attempt.
 func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 	ended := h.uploads.EndSoon()
 	if !h.pending(r.Checkpoint) {
@@ -83,7 +83,8 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 	return nil
 }
 
-// sharesFiles reports whether the log accepts short acks and early uploads.
+// sharesFiles reports whether the cluster version has feature.SharedFiles, which allows shortened acks and uploads between
+// checkpoints.
 func (m *States) sharesFiles() (yes bool) {
 	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { yes = view.Has(feature.SharedFiles) })
 	return yes
@@ -294,8 +295,9 @@ func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end 
 	return h.propose(ctx, &internalv1.Command{Command: &internalv1.Command_Finish{Finish: f}})
 }
 
-// writeLast writes a subtask's final state. It retries as long as the storage does not answer, since a new attempt could only wait
-// too. The snapshot is a full one, because a checkpoint that completes meanwhile could subsume a base.
+// writeLast writes a subtask's final state. It retries as long as the storage does not answer, since a new attempt would have to
+// wait as well. It writes a full snapshot, because a checkpoint that completes during the write could make an incremental
+// snapshot's base obsolete.
 func (h *State) writeLast(ctx context.Context, sn backend.Snapshot, token uint64, state OperatorStatePart) ([]*holdfastv1.StateHandle, error) {
 	for {
 		handles, err := h.write(ctx, h.config, sn, nil, &Ready{Token: token, OperatorState: state, divided: h.Entries.Any()})

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// A state's background work pauses for a checkpoint for at most 1/yieldPart of the interval, and at most longestYield.
+	// yieldPart and longestYield limit how long a state's background work pauses for a checkpoint: at most 1/yieldPart of the
+	// checkpoint interval, and at most longestYield.
 	yieldPart, longestYield = 10, time.Second
 	yieldPoll               = 10 * time.Millisecond
 )

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// These functions copy what a client has sent field by field, because unknown fields could be of any size.
+// These functions copy a client's messages field by field, so as to drop unknown fields, which could be of any size.
 
 func name(text string) string { return probe.Cut(text, probe.MaxNameBytes) }
 

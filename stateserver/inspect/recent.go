@@ -59,7 +59,7 @@ func (q *queue[M]) remove(i int) {
 	q.all = slices.Delete(q.all, i, i+1)
 }
 
-// change applies a change to a job, and then forgets the jobs that have been silent longest until the rest fit into memory.
+// change calls `apply` on a job's entry. It then drops the least recently changed jobs until the rest fit into nodeBytes.
 func (r *Recent) change(job string, apply func(*recentOfJob)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -17,19 +17,19 @@ import (
 )
 
 const (
-	// aheadBytes is the number of bytes that a connection may read while it has calls that are neither admitted nor ended. It is
-	// enough for the headers of a call and a small message.
+	// aheadBytes is how many bytes a connection may read while it has calls that are neither admitted nor ended. At this limit,
+	// reading pauses. It is enough for the headers of a call and a small message.
 	aheadBytes = 128 << 10
-	// strangerPause is how long a connection without a known caller waits after reaching aheadBytes, before it is closed. Fetching
-	// an OIDC issuer's keys takes less time.
+	// strangerPause is how long a connection without an authenticated caller stays paused at aheadBytes before it is closed. It is
+	// long enough to fetch an OIDC issuer's keys.
 	strangerPause = 20 * time.Second
-	// knownPause is how long the connection of a known caller waits before it continues reading. Its other streams wait just as
-	// long.
+	// knownPause is how long the connection of an authenticated caller stays paused at aheadBytes before reading resumes. The pause
+	// delays all streams on the connection.
 	knownPause = 250 * time.Millisecond
 )
 
-// Throttle returns the options that keep a server from reading far ahead of its decision about a call. gRPC buffers a whole window
-// for each call as fast as the bytes come, whether or not its handler has begun. `secure` is nil for a port without TLS.
+// Throttle returns server options that limit how much a connection reads before its calls are admitted. Without them, gRPC buffers
+// a whole flow-control window for each call, even before the handler has begun. `secure` is nil for a port without TLS.
 func Throttle(secure credentials.TransportCredentials) []grpc.ServerOption {
 	if secure == nil {
 		secure = insecure.NewCredentials()
@@ -136,8 +136,8 @@ func (c *conn) pause() error {
 	return nil
 }
 
-// Write implements net.Conn. gRPC keeps buffering a call that has ended until the call's status is written, so the call counts
-// until then.
+// Write implements net.Conn. gRPC keeps buffering the data of an ended call until the call's status is written, so the call counts
+// as undecided until that write.
 func (c *conn) Write(b []byte) (int, error) {
 	c.forget((*arrival).ended)
 	return c.Conn.Write(b)

@@ -25,13 +25,13 @@ const (
 	copies = 3
 	// maxDepth bounds the nesting of a message. The deepest message of the API has fewer than ten levels.
 	maxDepth = 32
-	// maxWaiting limits the number of requests that wait for memory.
+	// maxWaiting is the maximum number of requests that may wait for memory. Further requests are refused.
 	maxWaiting = 64
 	// waitLimit limits how long a request waits for memory.
 	waitLimit = 20 * time.Second
 	// readLimit bounds how long a message may take to arrive, so that a slow sender cannot hold on to its reserved memory.
 	readLimit = 2 * time.Minute
-	// largeHeap is the heap size beyond which the limits stop growing.
+	// largeHeap caps the heap size from which NewGate derives its limits. A larger heap does not raise them.
 	largeHeap = 2 << 30
 )
 
@@ -192,7 +192,7 @@ func (g *Gate) await(ctx context.Context, from pool, n int64) (release func(), o
 }
 
 // `collect` runs the garbage collector to free the memory of past requests before that memory is reserved again. Large requests
-// leave garbage faster than a concurrent collection removes it, and the limit of the heap is a soft one.
+// produce garbage faster than a concurrent collection removes it, and Go's heap limit is only a soft limit.
 func (g *Gate) collect(released int64) {
 	if g.garbage.Add(released) >= g.maxGarbage {
 		g.garbage.Store(0)

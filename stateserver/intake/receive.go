@@ -38,15 +38,15 @@ const (
 	download
 	// `upload` is a stream of requests with one response at the end.
 	upload
-	// duplex is a stream in both directions, such as that of a worker. Its protocol bounds what is in flight after the first message,
-	// and its heartbeats must not wait for other callers.
+	// duplex is a stream in both directions, such as a worker's. After the first message, the stream's own protocol limits the data
+	// in flight, and its heartbeats must not wait for other callers.
 	duplex
 )
 
 func (k kind) streamsRequests() bool { return k == upload || k == duplex }
 
-// maxPlainExpansion is the memory that a later message of a duplex stream may take beyond its bytes without a reservation. Batches
-// of records stay below it.
+// maxPlainExpansion is how much a duplex stream's message may grow when decoded without needing a memory reservation. It does not
+// apply to the stream's first message. Batches of records stay below it.
 const maxPlainExpansion = 16 << 20
 
 // receiver reads the messages of one call. Only one goroutine at a time may call `receive`.
@@ -65,7 +65,8 @@ type receiver struct {
 	failed error
 }
 
-// newReceiver returns nil if this version of gRPC has no such transport stream. A test detects that case.
+// newReceiver returns the receiver for a call, or nil if this version of gRPC does not provide a transportStream. A test detects
+// that case.
 func (p *Port) newReceiver(ctx context.Context, k kind) *receiver {
 	stream := grpc.ServerTransportStreamFromContext(ctx)
 	from, ok := stream.(transportStream)
@@ -249,8 +250,8 @@ func tooLarge(m proto.Message, size string, limit int) error {
 	return failure.Status(failure.TooLarge(fmt.Sprintf("a message %s has %s bytes, at most %d are allowed; send several", name, size, limit)))
 }
 
-// `garbage` returns the error for bytes that are not a valid message. The error has a reason, because clients take a plain gRPC
-// error for a broken stream, and retry.
+// `garbage` returns the error for bytes that are not a valid message. The error carries a reason, because clients would mistake a
+// plain gRPC error for a broken stream, and retry.
 func (r *receiver) garbage(m proto.Message, size int) error {
 	e := failure.Violation("3.7", fmt.Sprintf("the %d bytes are not a valid %s; the client was generated from another proto file, or a proxy has changed the request",
 		size, m.ProtoReflect().Descriptor().Name()))

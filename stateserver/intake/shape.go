@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
-// The memory that the parts of a decoded message take in Go, in bytes, in addition to their content. A list grows in steps, so an
+// These constants give the memory overhead, in bytes, of the parts of a decoded message in Go. A list grows in steps, so an
 // element's slot in its list counts twice.
 const (
 	pointerBytes  = 2 * 8

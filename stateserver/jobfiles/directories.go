@@ -23,8 +23,8 @@ type Directories struct {
 	opened map[string]*directory
 }
 
-// directory is one shared directory. Callers wait while their own directory is being opened, but never for another one, whose
-// server may be slow or down.
+// directory is an open directory that several callers share. A caller waits only for the directory that it needs, so that a slow or
+// unreachable server does not delay other directories.
 type directory struct {
 	opened chan struct{}
 	st     storage.Storage
@@ -143,8 +143,9 @@ func (f *Files) Begin() {
 	f.first = ""
 }
 
-// Sees reports whether the files of an older checkpoint are visible, so that a new one can share them. A new mount would hide them all, so one
-// file is checked. If the storage does not answer, Sees returns true and leaves the error to the upload.
+// Sees reports whether the files of an older checkpoint are visible, so that a new one can share them. Checking one file is enough,
+// because a changed mount would hide them all. If the storage does not answer, Sees returns true and leaves the error to the
+// upload.
 func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) bool {
 	for _, h := range handles {
 		if h.GetFile() != "" {

@@ -13,8 +13,8 @@ const partBytes = raftstore.MaxPayload / 2
 // handleOverheadBytes is an upper bound on the tag and length that a handle takes in its list.
 const handleOverheadBytes = 8
 
-// SplitHandles divides handles among as many commands as they need, and always at least one. Inline bytes that do not fit continue
-// in the next command.
+// SplitHandles divides handles into lists that each fit into one log command. It returns at least one list. Inline bytes that do
+// not fit continue in the next list.
 func SplitHandles(handles []*holdfastv1.StateHandle) [][]*holdfastv1.StateHandle {
 	parts := [][]*holdfastv1.StateHandle{nil}
 	room := partBytes

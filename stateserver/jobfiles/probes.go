@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Probe files have a directory of their own, so that those left by a killed node can be found without searching all jobs. They
-// count as abandoned at an age that exceeds any clock skew.
+// ProbesDir holds the files with which nodes test a directory, so that those left by a killed node can be found without searching
+// all jobs. A probe file older than probeAge counts as abandoned; that age exceeds any clock skew.
 const (
 	ProbesDir = "probes"
 	probeAge  = time.Hour

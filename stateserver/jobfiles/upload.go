@@ -121,8 +121,8 @@ func (p *Uploads) giveUp() *upload {
 	return p.current
 }
 
-// WriteAgain runs the steps in order. It retries each step for uploadPatience, counted from the first time that the storage did not answer.
-// Files that a step has written are not written again.
+// WriteAgain runs the steps in order. If the storage does not answer, it retries the step for up to uploadPatience from the first
+// such failure. Files that a step has written are not written again.
 func WriteAgain(ctx context.Context, steps ...func() ([]*holdfastv1.StateHandle, error)) (all []*holdfastv1.StateHandle, err error) {
 	for _, step := range steps {
 		handles, err := writePatiently(ctx, step)

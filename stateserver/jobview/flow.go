@@ -6,7 +6,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask counts as back-pressured, or as busy, from this many milliseconds per second. The first limit is Flink's.
+// These are the thresholds, in milliseconds per second, at which a subtask counts as back-pressured or as busy. The back-pressure
+// threshold is Flink's.
 const (
 	BackpressuredMs = 100
 	BusyMs          = 500

@@ -36,7 +36,7 @@ func Functions(subtasks []*holdfastv1.SubtaskDescription) (all []Function) {
 	return all
 }
 
-// slowMs is the time per second from which a function counts as slow.
+// slowMs is the threshold for a slow function, in milliseconds spent per second.
 const slowMs = 500
 
 // SlowFunction returns the function that takes at least half of a subtask's time, or nil. If there are several, it returns the

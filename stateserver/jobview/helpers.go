@@ -36,7 +36,7 @@ func (g Graph) Operator(uid string) *holdfastv1.Operator {
 	return nil
 }
 
-// `fold` sets each chain's Shown list.
+// `fold` sets each chain's Shown list to its operators without the helpers.
 func (g Graph) fold() {
 	for _, c := range g {
 		c.Shown = slices.DeleteFunc(slices.Clone(c.Operators), g.IsHelper)

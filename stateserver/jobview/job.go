@@ -73,8 +73,8 @@ func (g Graph) ChainOf(uid string) *Chain {
 	return nil
 }
 
-// Total returns the rate and the lag of the job's sources, and the event time of its last chains.
-// The time of other chains does not count: an idle source may lag further without holding anything back.
+// Total returns the rate and the lag of the job's sources, and the event time of its last chains. The event time of earlier chains
+// is ignored, because an idle source may lag without holding anything back.
 func (g Graph) Total() (f Flow) {
 	for _, c := range g {
 		if len(c.Inputs) == 0 {

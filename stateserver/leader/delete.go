@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// deletionBatch is how many deleted files one log entry confirms.
+// deletionBatch is the most file deletions that one log entry records.
 const deletionBatch = 256
 
 // delete deletes the files that the log lists for deletion, and records the deletion in the log.
@@ -37,8 +37,8 @@ func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Dele
 	return errors.Join(errs...)
 }
 
-// seesNewest returns an error if this node cannot see a job's newest checkpoint. A checkpoint that a host wrote without its mount
-// cannot replace older ones, so the older checkpoints must be kept.
+// seesNewest returns an error if this node cannot see the files of a job's newest checkpoint. That happens if a host wrote the
+// files while its shared storage was not mounted. The older checkpoints must then be kept.
 func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID string) error {
 	newest := func() (files []string) {
 		x.node.Read(func(view *coordinator.View, _ *keyed.Store) { files = view.NewestFiles(job) })
@@ -56,12 +56,12 @@ func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID s
 		if slices.Equal(now, files) {
 			return err
 		}
-		files = now // a newer checkpoint has replaced this one, so it may have been deleted
+		files = now // a newer checkpoint has completed, so the missing files may simply have been deleted
 	}
 	return nil
 }
 
-// deleteRestored deletes the snapshot that a job claimed.
+// deleteRestored deletes the snapshot that a job was restored from and has taken ownership of.
 func (x *Exporter) deleteRestored(ctx context.Context, d coordinator.Deletion) error {
 	switch n, err := snapshots.DeleteClaimed(ctx, x.directories.Registry, d.Restored, d.RestoredSHA256); {
 	case errors.Is(err, snapshots.ErrReplaced):

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// export performs an export and records the result. `ctx` lasts for this try, and `lead` lasts as long as this node leads.
+// export performs an export and records the result. `ctx` lasts for this one try of the export, and `lead` lasts as long as this
+// node leads.
 func (x *Exporter) export(ctx, lead context.Context, t *exportTask, e coordinator.Export) error {
 	began := time.Now()
 	var snap *coordinator.Snapshot

@@ -29,7 +29,7 @@ const (
 	exportTick, exportTickMax = 50 * time.Millisecond, 500 * time.Millisecond
 	// maxExportTasks limits the concurrent tasks for each storage server, so that an unresponsive server does not delay the others.
 	maxExportTasks = 8
-	// The first and the longest pause between two tries.
+	// exportRetryFirst and exportRetryMax are the initial and the maximum pause before a failed task is retried.
 	exportRetryFirst = 500 * time.Millisecond
 	exportRetryMax   = time.Minute
 )
@@ -54,7 +54,7 @@ type Exporter struct {
 	topics      DeleteTopicsFunc
 	log         *slog.Logger
 	metrics     *exportMetrics
-	// `patience` is how long a savepoint is retried while the storage does not respond.
+	// `patience` is how long a savepoint export is retried while the storage does not respond.
 	patience time.Duration
 
 	// These fields are valid only while this node's current leadership lasts.
@@ -109,7 +109,7 @@ type exportTask struct {
 	again time.Duration
 }
 
-// waitingTask is a task that starts when another task for its server has ended.
+// waitingTask is a queued task. It starts when a running task for the same storage server ends.
 type waitingTask struct {
 	key taskKey
 	try func(context.Context, *exportTask) error
@@ -119,8 +119,8 @@ func newPauses() *backoff.Backoff {
 	return backoff.New(exportRetryFirst, exportRetryMax)
 }
 
-// DeleteTopicsFunc deletes the sink's topics that are listed in `created`. The result `stays` explains why a topic will never be
-// deleted. If `err` is not nil, the deletion is retried.
+// DeleteTopicsFunc deletes the sink's topics that are listed in `created`. If a topic can never be deleted, the result `stays`
+// explains why. If `err` is not nil, the deletion is retried.
 type DeleteTopicsFunc func(ctx context.Context, sink *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error)
 
 // NewExporter creates the exporter of a node. The function `source` reads the state of a completed checkpoint.
@@ -218,8 +218,8 @@ func serverOf(directory string) string {
 	return scheme + "://" + authority
 }
 
-// step starts the tasks that are due, and cancels those that the log no longer lists, because they are done or their checkpoint was
-// subsumed.
+// step starts the tasks that are due, and cancels those that the log no longer lists. The log drops a task when the task is done or
+// its checkpoint is subsumed.
 func (x *Exporter) step(ctx context.Context) {
 	var exports []coordinator.Export
 	var deletions []coordinator.Deletion
@@ -293,7 +293,8 @@ func (x *Exporter) offer(ctx context.Context, k taskKey, directory string, try f
 	}
 }
 
-// beginWaiting starts the first task that waits for a server, with the most recently listed parameters.
+// beginWaiting starts the first task that is queued for the given storage server. The task runs with the parameters that the log
+// listed most recently.
 func (x *Exporter) beginWaiting(ctx context.Context, server string) {
 	i := slices.IndexFunc(x.waiting, func(w waitingTask) bool { return x.tasks[w.key].server == server })
 	if i < 0 {

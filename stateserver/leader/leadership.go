@@ -20,13 +20,13 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// leadTick bounds how late a timer of the coordinator may fire. Once all jobs have ended, the remaining timers run for seconds or
-// hours, so restTick applies instead.
+// leadTick is the interval at which the leader checks the coordinator's timers, so it bounds how late a timer may fire. Once all
+// jobs have ended, the remaining timers run for seconds or hours, and the leader checks only every restTick.
 const leadTick, restTick = 10 * time.Millisecond, 500 * time.Millisecond
 
-// Each step scans every job, so under constant change steps are limited to 1/stepShare of the time. stepPause limits the pause
-// between two steps. With hundreds of jobs, the pause also decides how many checkpoints begin together and share their log writes.
-// Log writes are the main cost of those checkpoints.
+// These constants set the pause between two steps of the driver. Each step scans every job, so under constant change the leader
+// pauses long enough to spend only 1/stepShare of its time in steps. stepPause is the longest such pause. With hundreds of jobs,
+// the pause also decides how many checkpoints begin together and share their log writes, which are their main cost.
 const (
 	stepShare = 100
 	stepPause = 6 * leadTick
@@ -98,8 +98,8 @@ func (l *Leadership) Silence(id string) time.Duration {
 	return l.driver.Silence(l.now(), id)
 }
 
-// Refused inspects this leader's answer to a proposal. If a request was refused because a checkpoint is pending, that request gets
-// the next turn.
+// Refused inspects the error with which this leader answered a proposal. If a requested checkpoint was refused because another one
+// is pending, the job's next periodic checkpoint waits, so that a retry of the request goes first.
 func (l *Leadership) Refused(e *holdfastv1.Error) {
 	if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_PENDING {
 		return
@@ -279,8 +279,8 @@ const maxTogether = 1024
 // machine accepted, and false if this leadership has ended.
 //
 // No command of a step depends on another: all derive from the same state, and the state machine validates each by itself
-// (DESIGN.md, "The leader's commands"). A refused command was overtaken by another entry or found no room, and the next step sees
-// the new state.
+// (DESIGN.md, "The leader's commands"). A command may be refused because another entry was applied first, or because the log's
+// queue was full. The next step then sees the new state.
 func (l *Leadership) propose(ctx context.Context, cmds []*internalv1.Command) (applied int, ok bool) {
 	for together := range slices.Chunk(cmds, maxTogether) {
 		pending := make([]raftstore.Pending, len(together))

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// How often a job's directory is searched for orphans: once soon after a leader starts, and then every half checkpoint timeout,
-// within these limits. An ended job without recent files is searched rarely, because only a long-paused host could still add a
-// file.
+// These constants say how often a job's directory is searched for orphaned files. The first search runs soon after a leader starts.
+// Later searches run every half checkpoint timeout, clamped to the range from collectLeast to collectMost. An ended job without
+// recent files is searched rarely, because only a long-paused host could still add a file.
 const (
 	collectLeast = time.Second
 	collectMost  = 10 * time.Minute
@@ -25,8 +25,9 @@ const (
 // orphanBatch is how many files are checked for being orphans at a time.
 const orphanBatch = 1024
 
-// collect deletes the files of a job that no checkpoint names or will name (rules C9 and C10). Such files come from cancelled
-// uploads, or from uploads that finished after a deletion. The minimum age only spares uploads that are about to fail.
+// collect deletes the files of a job that no present or future checkpoint refers to (rules C9 and C10). Such files come from
+// cancelled uploads, or from uploads that finished after a deletion. Recent files are skipped, but only so as not to disturb
+// uploads that are about to fail anyway.
 func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.JobDirectory) error {
 	age := time.Duration(d.TimeoutMs) * time.Millisecond
 	t.again = min(max(age/2, collectLeast), collectMost)

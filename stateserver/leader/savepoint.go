@@ -22,8 +22,8 @@ const (
 	tidyTerms = 8
 )
 
-// exportSavepoint writes a savepoint and records it. It then deletes leftovers for as long as this node leads. The context `lead`
-// outlasts ctx, which ends when the savepoint is recorded.
+// exportSavepoint writes a savepoint and records the result in the log, which ends ctx. It then deletes the savepoint's leftover
+// files under the context `lead`, which lasts as long as this node leads.
 func (x *Exporter) exportSavepoint(ctx, lead context.Context, t *exportTask, e coordinator.Export, snap *coordinator.Snapshot) error {
 	defer x.tidySavepoint(lead, snap, x.inherited[exportKey(e)])
 	began := time.Now()
@@ -85,7 +85,7 @@ func (x *Exporter) tidySavepoint(lead context.Context, snap *coordinator.Snapsho
 	}
 }
 
-// deleteCut deletes the files that hosts wrote solely for a savepoint, in a job that takes no checkpoints.
+// deleteCut deletes the files that hosts wrote solely for a savepoint. It applies only to a job that has no checkpoint directory.
 func deleteCut(ctx context.Context, base storage.Storage, snap *coordinator.Snapshot) error {
 	if snap.Spec.Checkpoint.GetDirectory() != "" || len(coordinator.WrittenFiles(snap.Checkpoint)) == 0 {
 		return nil

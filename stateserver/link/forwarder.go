@@ -26,7 +26,7 @@ type Answer struct {
 	Err    *holdfastv1.Error
 }
 
-// proposal is a command on its way to the leader.
+// proposal is a command that waits for the leader's answer.
 type proposal struct {
 	id      uint64
 	command []byte
@@ -171,8 +171,8 @@ func again(a Answer) bool {
 	case holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT:
 		return false // its own context ended
 	case holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED:
-		// The leader may not yet have applied the entry that allows the command. A leader that does not know the command will never
-		// accept it.
+		// A command that is reported as not applied is resent, because the leader may not yet have applied the entry that enables
+		// the command. A leader that does not recognize the command will never accept it.
 		return a.Err.Outcome == holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 	case holdfastv1.ErrorReason_ERROR_REASON_COMMAND_TOO_LARGE:
 		return false
@@ -201,7 +201,7 @@ func (f *forwarder) run(ctx context.Context) {
 func (f *forwarder) serve(ctx context.Context, leader string, l link) {
 	ctx, cancel := context.WithCancel(ctx)
 	var cutter sync.WaitGroup
-	defer cutter.Wait() // so that the cutter cannot consume a leader change meant for the next link
+	defer cutter.Wait() // wait, so that `cut` cannot consume a leader change meant for the next link
 	defer cancel()
 	cutter.Go(func() {
 		defer cancel()

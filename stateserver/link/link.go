@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// maxUnanswered limits how many commands from one node the leader may have accepted but not yet answered. Beyond that limit, the
-// stream's flow control holds further commands back.
+// maxUnanswered limits the number of unanswered commands that the leader accepts from one node. Beyond that limit, the stream's
+// flow control holds further commands back.
 const maxUnanswered = 1024
 
 // localLink submits proposals directly to the log. It is used while this node leads.

@@ -28,9 +28,9 @@ type Config struct {
 	Refused func(e *holdfastv1.Error)
 }
 
-// Node is the view of this node that the server's other packages use. Read, Watch and WaitApplied show the state that this node has applied.
-// Do, Begin and Submit put commands into the log through the current leader; Node hides the store's own methods for that, which work only on
-// the leader. Now is the time that goes into commands.
+// Node is the interface to this node for the server's other packages. Read, Watch and WaitApplied show the state that this node has
+// applied. Do, Begin and Submit put commands into the log through the current leader. They replace the store's own proposal
+// methods, which work only on the leader. Now returns the time that goes into commands.
 type Node struct {
 	*raftstore.Store
 	fwd     *forwarder
@@ -198,11 +198,11 @@ func (n *Node) NotMember() *holdfastv1.Error {
 const (
 	// MaxMessageBytes bounds a gRPC message in both directions.
 	MaxMessageBytes = 4 << 20
-	// WindowBytes is how far a gRPC stream may be ahead of its reader. Without a fixed window, gRPC pings after a message to estimate one, which
-	// doubles the packets on quiet streams.
+	// WindowBytes is the flow-control window of a gRPC stream: the number of bytes that may be sent but not yet read. Without a
+	// fixed window, gRPC pings after a message to estimate a suitable size, which doubles the packets on quiet streams.
 	WindowBytes = 4 << 20
-	// WriteBytes is the most that one system call sends. With gRPC's default of 32 KiB, a batch of records wakes its reader many
-	// times. A connection has such a buffer only while it writes.
+	// WriteBytes is the size of a gRPC connection's write buffer, and so the most that one system call sends. With gRPC's default
+	// of 32 KiB, a batch of records wakes its reader many times. A connection holds the buffer only while it writes.
 	WriteBytes = 256 << 10
 	// OpOverheadBytes is the number of bytes counted for each operation in addition to its key and value.
 	OpOverheadBytes = 6

@@ -27,8 +27,8 @@ func newPeers(dial func(context.Context, string) (net.Conn, error)) *peers {
 	return &peers{dial: dial, conns: map[string]*grpc.ClientConn{}}
 }
 
-// conn returns the connection to a node, which is established on first use. The backoff is short, since a node that comes back may
-// lead at once. ClientConn.ResetConnectBackoff is not an option, because it walks a map that other goroutines change, which can
+// conn returns the connection to a node, and connects on first use. The reconnection backoff is short, since a node that comes back
+// may lead at once. ClientConn.ResetConnectBackoff is not an option, because it walks a map that other goroutines change, which can
 // crash the process (grpc-go pull request 9155).
 func (p *peers) conn(nodeID string) (*grpc.ClientConn, error) {
 	p.mu.Lock()

@@ -31,8 +31,8 @@ const commitTimeout = 10 * time.Second
 // memberTimeout is the timeout of a membership change. It is long because a new node may have to load a large snapshot first.
 const memberTimeout = 10 * time.Minute
 
-// deadlineReserve is the part of a caller's deadline that is held back, so that the caller gets NO_LEADER instead of a bare
-// timeout.
+// deadlineReserve is how long before a caller's deadline the search for a leader stops, so that the caller gets NO_LEADER instead
+// of a bare timeout.
 const deadlineReserve = 100 * time.Millisecond
 
 // leaderMethods lists the calls that only the leader answers, each with the timeout for a single try. All are safe to resend,
@@ -59,8 +59,8 @@ var leaderMethods = map[string]time.Duration{
 	internalv1.PeerService_RemoveAgent_FullMethodName: agentTimeout,
 }
 
-// ToLeader routes the calls that only the leader may answer. It answers them here if this node leads and has applied all committed entries;
-// otherwise it forwards calls from the public port to the leader.
+// ToLeader returns an interceptor for the calls that only the leader may answer. If this node leads and has applied all committed
+// entries, it answers them itself. Otherwise the interceptor forwards calls from the public port to the leader.
 func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		if leaderMethods[info.FullMethod] == 0 {
@@ -96,8 +96,8 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	}
 }
 
-// `done` returns the answer to a call, given how many times the call was tried before. If a member to be removed is already gone,
-// an earlier try removed it and its answer was lost.
+// `done` returns the final result of a call; `attempt` is the number of earlier tries. A retried RemoveNode that finds the member
+// already gone counts as a success, because an earlier try removed the member and its answer was lost.
 func done(attempt int, req, out any, err error) (any, error) {
 	r, removes := req.(*holdfastv1.RemoveNodeRequest)
 	if removes && attempt > 0 && status.Code(err) == codes.NotFound {
@@ -125,8 +125,9 @@ func (n *Node) askOnce(ctx context.Context, method string, in, out proto.Message
 	return err
 }
 
-// whileLeads calls `cancel` shortly after another node has taken over. A paused or cut-off leader never answers, whereas one that
-// has handed over still does. The returned function ends the watch.
+// whileLeads watches the given leader, and calls `cancel` shortly after another node has taken over. Cancelling is needed because a
+// paused or cut-off leader never answers. The short delay lets a leader that has merely handed over still answer. The returned
+// function ends the watch.
 func (n *Node) whileLeads(leader string, cancel func()) (stop func()) {
 	done := make(chan struct{})
 	go func() {
@@ -217,8 +218,8 @@ func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	}
 }
 
-// WithReserve returns a context that ends after the given limit, or shortly before the call's own deadline, which leaves time to
-// tell the caller why it failed.
+// WithReserve returns a context that ends after the given limit, or shortly before the deadline of ctx. Ending early leaves time to
+// tell the caller why the call failed.
 func WithReserve(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if d, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(d)-deadlineReserve)

@@ -20,15 +20,15 @@ import (
 const (
 	// defaultSpoolBytes is the default size limit of a spool.
 	defaultSpoolBytes = 64 << 20
-	// outputQueueBytes is how much output may wait for the disk before the host stops reading the stream. The client's window is
-	// smaller, unless a single record emits more.
+	// outputQueueBytes is how much output may wait for the disk before the host stops reading the stream. The client's flow-control
+	// window keeps the output below this limit, unless a single record produces more.
 	outputQueueBytes = 32 << 20
-	// outputTick is how often an attempt that withholds acknowledgements checks for room.
+	// outputTick is how often an attempt rechecks for room while it withholds acknowledgements of output.
 	outputTick = time.Second
 )
 
-// Attempt holds the output of one attempt for the sinks that the host publishes. One goroutine runs the stream's requests in order. Like its
-// spool, it belongs to one attempt on one stream (rule E5).
+// Attempt holds the output of one attempt for the sinks that the host publishes. One goroutine runs the stream's requests in order.
+// Like its spool, an Attempt belongs to one attempt on one stream (rule E5).
 type Attempt struct {
 	spools             *Spools
 	JobID, DirectoryID string
@@ -46,7 +46,7 @@ type Attempt struct {
 	// of the newest SinkAck. `broken` is set once the attempt has failed.
 	written, told uint64
 	broken        bool
-	// `cut` is the newest checkpoint that was cut, and cutTime is the data time at that cut.
+	// `cut` is the newest checkpoint that was passed to Cut, and cutTime is the data time that was passed with it.
 	cut     uint64
 	cutTime *int64
 
@@ -131,7 +131,7 @@ func (o *Attempt) submit(bytes int, do func()) {
 	o.nudge()
 }
 
-// nudge wakes the goroutine to check whether it can acknowledge output now.
+// nudge wakes the attempt's goroutine, which then checks whether it can acknowledge output.
 func (o *Attempt) nudge() { poke(o.wake) }
 
 func poke(c chan struct{}) {
@@ -213,8 +213,8 @@ func (o *Attempt) measure() { o.size.Store(o.spool.Size()) }
 func (o *Attempt) answer() {
 	size, limit, held := o.spool.Size(), o.spools.limit, false
 	if b := o.bounds(); !b.Files {
-		// A unit that does not fit into the log could never be acked. While the log is full of units, only publishing them frees
-		// space.
+		// Output that is stored inline needs a lower limit, because a unit that does not fit into the log could never be acked.
+		// While the log is full of units, acknowledgements are withheld until publishing frees space.
 		limit, held = min(limit, int64(b.Inline)/4), b.Full
 	}
 	if full := size > limit/2; o.full.Swap(full) != full {

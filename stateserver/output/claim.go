@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 )
 
-// Claim moves the sinks that call a program's function to this node, which has a stream to that program. It runs until ctx ends
-// (rule K17). When it first sees a sink, it takes the sink if no output is waiting. Otherwise it takes a sink only from a publisher
-// that has no stream.
+// Claim assigns to this node the sinks of an operator that are implemented by a program, because this node has a stream to that
+// program. It runs until ctx ends (rule K17). When Claim first sees a sink, it takes the sink over if no output is waiting.
+// Otherwise it takes over only from a publisher that has no stream to the program.
 func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
 	changes, stop := p.node.Watch("")
 	defer stop()

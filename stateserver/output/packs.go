@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// packEntries is how many entries must wait before any are packed.
+	// packEntries is the threshold for packing: a sink's waiting entries are copied into one file only once there are this many.
 	packEntries = 32
 	// packBytes limits the size of a pack. An entry larger than half of this limit is not worth copying.
 	packBytes = 64 << 20
@@ -29,8 +29,8 @@ const (
 	indexEntryBytes = 100
 )
 
-// packAll packs the sink's waiting output as it piles up, until ctx ends (rule K6). It runs independently of the publisher, which
-// may be stuck.
+// packAll merges the sink's waiting output into pack files as the output piles up, until ctx ends (rule K6). It runs independently
+// of the publisher, which may be stuck.
 func (w *publication) packAll(ctx context.Context) {
 	pause := backoff.New(time.Second, publishPause)
 	for ctx.Err() == nil {

@@ -14,7 +14,7 @@ import (
 // partitionerProperty is the name of the property that selects how a sink chooses partitions.
 const partitionerProperty = "partitioner"
 
-// SinksOf finds the sink of an operator in an earlier specification, and returns nil if the operator had none.
+// SinksOf returns the sink that an operator had in an earlier specification, or nil if the operator had none.
 type SinksOf func(uid string) *holdfastv1.SinkSpec
 
 // SinksIn returns a SinksOf that looks in a list of operators.
@@ -29,9 +29,9 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 	}
 }
 
-// SettlePartitioners writes a partitioner into each sink of a specification whose program sets none. A sink keeps its partitioner
+// SettlePartitioners fills in the partitioner of each sink in `spec` for which the program sets none. A sink keeps its partitioner
 // from the first specification in `before` that contains the sink. A new sink gets Kafka's default. `takes` is true if the client
-// honors this setting. The warnings name the sinks that keep a partitioner other than the default.
+// honors the partitioner property. The warnings name the sinks that keep a partitioner other than the default.
 //
 // Jobs of earlier releases lack this property: their clients used librdkafka's default, and their hosts used Kafka's default for
 // EXACTLY_ONCE. The property stays absent where omitting it gives the same partitioner, so that the processes of such a job can

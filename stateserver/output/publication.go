@@ -42,7 +42,7 @@ type publication struct {
 	seen    map[uint64]time.Time // when this process first saw a unit
 }
 
-// sequenceMark holds the fields of a publication whose changes wake a publisher.
+// sequenceMark summarizes the state of a sink's sequence. The publisher is woken whenever this summary changes.
 type sequenceMark struct {
 	first, newest, published, resolved   uint64
 	units                                int

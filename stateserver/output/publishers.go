@@ -34,7 +34,7 @@ const (
 	// publishPause is how long a publisher waits after it failed to start. It is also how often a publisher that has a problem
 	// checks whether its properties have changed.
 	publishPause = 5 * time.Second
-	// openUnits is how many units are read at a time for one Kafka cluster, database or directory.
+	// openUnits is the most units that are read concurrently for one Kafka cluster, database or directory.
 	openUnits = 8
 )
 
@@ -197,8 +197,8 @@ func (p *Publishers) storage(ctx context.Context, url string) (_ storage.Storage
 	return p.storages.Get(url, func() (storage.Storage, error) { return p.directories.Open(context.WithoutCancel(ctx), url) })
 }
 
-// DeleteTopics deletes the sink's topics that are listed in `created`. The result `stays` explains why a topic will never be
-// deleted. If `err` is not nil, the caller should retry.
+// DeleteTopics deletes the sink's topics that are listed in `created`. If a topic can never be deleted, the result `stays` explains
+// why. If `err` is not nil, the caller should retry.
 func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
 	properties, err := p.connectors.Env.Secrets.Resolve(spec.GetProperties())
 	if err != nil {

@@ -164,7 +164,7 @@ func (s *unitStore) Open(ctx context.Context, u publish.Unit) (io.ReadCloser, er
 			return nil, err
 		}
 	}
-	// The window moves on, so a unit that turns out to be damaged is read from the storage again.
+	// Drop the unit from the buffer, so that a unit that turns out to be damaged is read from the storage again.
 	content := p.window[offset-p.start:]
 	p.window, p.start = content[size:], offset+size
 	return io.NopCloser(bytes.NewReader(content[:size])), nil

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Ready starts uploading the units of a checkpoint if that checkpoint was cut and is still waiting for them. Any upload of an older
-// checkpoint is cancelled first.
+// Ready starts uploading the units of a checkpoint, provided that Cut was called for the checkpoint and the checkpoint still needs
+// the units. Any upload of an older checkpoint is cancelled first.
 func (o *Attempt) Ready(checkpoint uint64) {
 	o.submit(0, func() {
 		o.uploads.End()
@@ -180,8 +180,8 @@ func splitOutputs(outputs []*internalv1.SinkOutputHandle) []outputPart {
 	return parts
 }
 
-// Decided cancels the upload of every checkpoint except `waits`, which is the checkpoint that is waiting for the subtask's output,
-// or 0. It also checks whether the log has room again.
+// Decided cancels all uploads except the one for checkpoint `waits`. `waits` is the checkpoint that still needs the subtask's
+// output, or 0 if there is none. Decided also rechecks whether the log has room for output.
 func (o *Attempt) Decided(waits uint64) {
 	o.uploads.Decided(waits)
 	o.nudge()

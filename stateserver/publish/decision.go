@@ -98,8 +98,8 @@ func missing(s Sequence, f Found) string {
 	return fmt.Sprintf("the target is missing the output of checkpoints %d to %d, which was published; %s", f.Marker.N+1, s.Published, cause)
 }
 
-// anotherSequence reports whether a marker refers to units that differ from the known ones, even if the IDs match. That happens
-// when a cluster is restored from a backup (E10).
+// anotherSequence reports whether the marker was written for a different sequence of units than s, even though the unit IDs may
+// match. That happens when a cluster is restored from a backup (E10).
 func anotherSequence(s Sequence, m Marker) bool {
 	if m.Hash == nil {
 		return false
@@ -136,7 +136,8 @@ func follow(s Sequence, m Marker) (decision, string) {
 	return decision{deed: rest}, ""
 }
 
-// `finished` returns the action that ends a taken-over sink whose marker has reached or passed the sink's border.
+// `finished` returns the last action for a sink that was taken over from another job. It applies once the marker has reached or
+// passed s.Border.
 func finished(s Sequence, m Marker) decision {
 	if s.Close {
 		return decision{deed: mark, marker: Marker{N: m.N, Prev: m.Prev, Hash: m.Hash, Closed: true}}
@@ -154,8 +155,8 @@ func closed(s Sequence, m Marker) (decision, string) {
 	return decision{deed: recordClosed}, why
 }
 
-// `lost` chooses the action when there is no marker (E13). It relies on the leader's state as read after the epoch was taken,
-// because that state includes all earlier commits. This node's applied state may be older.
+// `lost` chooses the action when there is no marker (E13). It needs the leader's state, read after this publisher took its producer
+// epoch, because only that state reflects all earlier commits. This node's applied state may be older.
 func lost(s Sequence, confirmed bool) (decision, string) {
 	if !confirmed {
 		return decision{deed: confirm}, ""
@@ -184,6 +185,6 @@ func answered(s Sequence, f Found) (Marker, bool) {
 	return Marker{N: s.Published, Hash: s.PublishedHash}, *s.Resolved == s.Published
 }
 
-// beginsAnew reports whether a sink without a marker never had one (E13). A taken-over sink counts as opened if it is unknown
-// whether the sink was opened.
+// beginsAnew reports whether a sink that has no marker is new, as opposed to having lost its marker (E13). A sink that was taken
+// over from another job is not treated as new if its history is unknown.
 func beginsAnew(s Sequence) bool { return !s.Opened && s.Published == 0 }

@@ -15,7 +15,7 @@ const maxMetadata = 4096
 // Marker identifies the newest unit of a sink that was committed to the target. The marker is committed together with that unit.
 type Marker struct {
 	N, Prev uint64
-	// Hash is the hash of the sequence up to the unit, or nil if it was not known.
+	// Hash is the SequenceHash of the marker's unit, or nil if that hash was unknown when the marker was written.
 	Hash []byte
 	// Closed is set once another job has taken the sink over (rule E15).
 	Closed bool

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// keptInMemory is how many bytes [Output.Verify] keeps in memory, so that they are read only once.
+// keptInMemory is how many bytes of output [Output.Verify] caches in memory, so that the commit need not read them again.
 const keptInMemory = 4 << 20
 
 // Output is the content of one commit: consecutive units, which can be read any number of times.

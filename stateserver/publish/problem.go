@@ -30,16 +30,16 @@ func Problemf(format string, args ...any) *Problem {
 	return &Problem{Message: fmt.Sprintf(format, args...)}
 }
 
-// Misfit returns the problem to report for a table or directory that is missing, or whose columns do not fit the rows (rule K9). A
-// new version of the job replaces the specification of a sink that has such a problem.
+// Misfit returns the problem to report for a table or directory that is missing, or whose columns do not fit the rows (rule K9). If
+// a sink has such a problem, submitting a new version of the job replaces the sink's specification.
 func Misfit(target, format string, args ...any) *Problem {
 	p := Problemf(format, args...)
 	p.Metadata = map[string]string{"missing_topic": target}
 	return p
 }
 
-// explain converts the error of a round into the sink's problem. A lasting problem needs the user's attention, and has the outcome
-// FINAL.
+// explain converts the error of a round into the sink's problem. If `lasting` is set, the problem needs the user's attention, and
+// has the outcome FINAL.
 func explain(id string, err error) (e *holdfastv1.Error, lasting bool) {
 	e = &holdfastv1.Error{
 		Reason: holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, Message: err.Error(), Metadata: map[string]string{"sink": id},

@@ -16,10 +16,10 @@ type Policy struct {
 	Share  float64
 }
 
-// shareFrom is the minimum number of rejections in a minute for Policy.Share to apply.
+// shareFrom is the threshold for Policy.Share: the share is enforced only once this many rows have been rejected within a minute.
 const shareFrom = 100
 
-// `tolerance` counts the rejections of earlier commits against a policy.
+// `tolerance` tracks the rows that earlier commits rejected, so that a Policy can be enforced across commits.
 type tolerance struct {
 	Policy
 	streak         uint64 // the number of consecutive rejected rows at the end of the last commit

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// nextRound says when the next round begins: now, or after [publisher.rest] with these arguments.
+// nextRound says when the next round begins: at once if `now` is set, and otherwise after a call of [publisher.rest] with atMost
+// and `since`.
 type nextRound struct {
 	now    bool
 	atMost time.Duration
@@ -52,8 +53,8 @@ func (p *publisher) round(ctx context.Context) (next nextRound, err error) {
 	return p.act(ctx, s, f)
 }
 
-// takeAhead returns the marker that was read ahead, if it leads to publishing or resting. That marker is used only once. Any other
-// decision needs a fresh marker.
+// takeAhead returns the marker that was read in advance (`p.ahead`), and clears it. The second result is true only if that marker
+// leads to publishing or resting, because any other decision needs a freshly read marker.
 func (p *publisher) takeAhead(s Sequence) (Found, bool) {
 	f := p.ahead
 	p.ahead = nil
@@ -176,7 +177,7 @@ func (p *publisher) publish(ctx context.Context, s Sequence, f Found, due []Unit
 	if i := slices.IndexFunc(units, func(u Unit) bool { return u.ID == p.culprit }); i >= 0 {
 		units = units[:max(i, 1)]
 	}
-	n, _ := p.target.Due(units, true) // a pack may be larger than a commit
+	n, _ := p.target.Due(units, true) // an unpacked pack may hold more units than fit into one commit
 	last := units[n-1]
 	out := NewOutput(p.sink, units[:n])
 	out.discarded, out.tolerance, out.Last = s.Discarded, p.tolerance, s.Finished && last.ID == s.Units[len(s.Units)-1].ID && s.Border == 0

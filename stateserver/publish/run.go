@@ -55,8 +55,8 @@ type publisher struct {
 	// `answered` is set once this assignment has recorded a problem, or the absence of one.
 	answered bool
 	problem  *holdfastv1.Error
-	// `untold` is set if the problem in the log may differ from this publisher's problem, because recording failed or a publication
-	// may have cleared it.
+	// `untold` is set if the problem in the log may differ from this publisher's problem, because recording the problem failed, or
+	// because recording a published unit may have cleared it.
 	untold bool
 	// `done` and `opened` hold the progress that this assignment has recorded. This node may not have applied that progress yet.
 	done   uint64
@@ -69,7 +69,8 @@ type publisher struct {
 	culprit uint64
 }
 
-// sequence returns the sequence as this publisher knows it.
+// sequence returns the sink's sequence, including the progress that this publisher has recorded but this node may not have applied
+// yet.
 func (p *publisher) sequence() (Sequence, bool) {
 	s, ok := p.sink.Sequence()
 	return p.known(s), ok
@@ -116,8 +117,8 @@ func stops(ctx context.Context, err error) bool {
 	return errors.Is(err, errOver) || errors.Is(err, ErrNotCurrent) || errors.Is(err, ErrKilled) || ctx.Err() != nil
 }
 
-// `failed` implements rule E11: it discards what the publisher knows, waits, and asks the leader whether the assignment is still
-// current.
+// `failed` handles a failed round (rule E11). It discards the publisher's cached state, waits, and asks the leader whether the
+// assignment is still current.
 func (p *publisher) failed(ctx context.Context, err error) error {
 	p.failures++
 	if p.failures == 1 {

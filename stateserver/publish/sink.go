@@ -28,7 +28,7 @@ type Unit struct {
 	// Packed is set if this entry stands for all units after Prev up to ID. [Sink.Unpack] lists them (rule K6).
 	Packed bool
 	// Watermark is the data time at the cut, if there is one, and Completed is when the checkpoint completed. Both are set only for
-	// gathered sinks.
+	// gathered sinks, which combine the output of all subtasks.
 	Watermark *int64
 	Completed time.Time
 	// InFlight is set if the checkpoint had in-flight records. Those records may replace rows that the unit withdraws.
@@ -39,27 +39,31 @@ type Unit struct {
 type Sequence struct {
 	// Opened is set once the initial marker has been written.
 	Opened bool
-	// OpenedUnknown is set if another cluster may have opened the sink and published since. The initial marker then proves nothing.
+	// OpenedUnknown is set if another cluster may have opened the sink and published to it. Finding the initial marker then does
+	// not prove that nothing was published.
 	OpenedUnknown bool
 	// Published is the newest unit that is known to be in the target, or 0.
 	Published uint64
 	// PublishedHash is the SequenceHash of the Published unit, or nil if it is unknown.
 	PublishedHash []byte
-	// Units lists the later units that may be published now, in ascending order.
+	// Units lists the units after Published that may be published now, in ascending order.
 	Units []Unit
 	// Discarded lists, by unit, the records that the user has discarded. They are counted from 1, and are not published.
 	Discarded map[uint64][]uint64
-	// MarkerTopics lists the topics that were once the sink's first topic. The marker may be on partition 0 of one of them.
+	// MarkerTopics lists every topic that has been first in the sink's topic list. The marker may be stored on partition 0 of any
+	// of them.
 	MarkerTopics []string
-	// Border is the checkpoint at which a taken-over sink ends. It is 0 for other sinks.
+	// Border is the last checkpoint whose output is published, for a sink that was taken over from another job. It is 0 for other
+	// sinks.
 	Border uint64
-	// Close is set if a taken-over sink must be closed when it is finished.
+	// Close is set if a sink that was taken over from another job must get a closing marker once it is published up to Border.
 	Close bool
-	// Resolved is the user's decision on which unit the marker must name.
+	// Resolved is the unit that the marker must name, as decided by the user. It is nil if the user has made no decision.
 	Resolved *uint64
 	// Problem is the recorded problem, or nil.
 	Problem *holdfastv1.Error
-	// Urgent is set if units must not wait for more output, because no more will come or the log has no room for more.
+	// Urgent is set if units must be committed without waiting for more output, because no more will come or the log has no room
+	// for more.
 	Urgent bool
 	// Finished is set if the job has reached the end of its input.
 	Finished bool

@@ -29,7 +29,7 @@ var ErrRetry = errors.New("the marker must be read again")
 type Found struct {
 	// Marker is nil if the target has none.
 	Marker *Marker
-	// Doubt says why the user must decide what the target contains.
+	// Doubt, if not nil, explains why the marker cannot be trusted. The user must then decide what the target contains.
 	Doubt error
 	// Version changes with every commit. It is empty if the target has fenced all other publishers instead (rule E8).
 	Version string

@@ -23,8 +23,8 @@ type outsideSnapshot struct {
 	state snapshots.Wanted
 }
 
-// openOutside fills in a source that is given by a path, using the manifest at that path. On success the caller must close
-// r.outside.
+// openOutside opens the snapshot at r.Source.Path, and fills in the rest of r.Source from the snapshot's manifest. On success the
+// caller must close r.outside.
 func (r *Reader) openOutside(ctx context.Context, uid, name string) error {
 	s := &r.Source
 	snap, err := r.States.OpenSnapshot(ctx, s.Path)

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// pageBytes is the size at which a page ends.
+// pageBytes is the size limit of a page of results. A page ends once it holds this many bytes.
 const pageBytes = 1 << 20
 
 // page collects the entries of one page.
@@ -84,8 +84,8 @@ func (p *page) add(ctx context.Context, row *internalv1.StateRow) error {
 	return err
 }
 
-// A page token contains a version, the order of the keys, and the key group and key of the last row. It names no subtask, so it
-// survives a rescale (rule F18).
+// tokenVersion and tokenHeader are the format version and the header size of a page token. A token contains the version, the order
+// of the keys, and the key group and key of the last row. It names no subtask, so it survives a rescale (rule F18).
 const tokenVersion, tokenHeader = 2, 9
 
 // orderOf returns a number that identifies the order of a state's keys. States with the same key order get the same number.

@@ -21,7 +21,8 @@ const (
 	// maxQueries is how many queries a node works on at a time. Any further query waits for up to turnWait.
 	maxQueries = 64
 	turnWait   = 2 * time.Second
-	// queryTimeout is less than the ten seconds that clients give a node, so that they learn the cause of a delay.
+	// queryTimeout is how long a node works on a query before it returns an error. Clients wait ten seconds, so they still receive
+	// the error and learn the cause of the delay.
 	queryTimeout = 8 * time.Second
 )
 
@@ -72,7 +73,7 @@ func (s *Service) serve(ctx context.Context, r request, name string, answer func
 	})
 }
 
-// find looks up a state, after this node has applied every entry that was committed before the call (rule F14).
+// find waits until this node has applied every entry that was committed before the call, and then looks up a state (rule F14).
 func (s *Service) find(ctx context.Context, r request, name string) (q coordinator.QueriedState, err error) {
 	index, err := s.node.ReadIndex(ctx)
 	if err != nil || s.node.WaitApplied(ctx, index) != nil {
@@ -106,7 +107,8 @@ func onNewest(ctx context.Context, find func() (coordinator.QueriedState, error)
 	}
 }
 
-// checkKeyType refuses a key type that cannot match any key. Clients differ in whether they declare text as string, bytes or json.
+// checkKeyType refuses a query whose key type differs from `has`, the operator's key type. The types string, bytes and json count
+// as equal, because clients differ in which of them they declare for text.
 func checkKeyType(r request, has string) error {
 	isText := func(t string) bool { return t == "string" || t == "bytes" || t == "json" }
 	asked := r.GetKeyType()

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Typed is the service that the clients use.
+// Typed is the query service for client libraries, which send and receive encoded keys and values.
 type Typed struct {
 	simplev1.UnimplementedQueryServiceServer
 	Service *Service

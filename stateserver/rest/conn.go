@@ -20,7 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/intake"
 )
 
-// checkedConn is the gateway's connection. It is the only place where the generated handlers expose a request as a message.
+// checkedConn is the gateway's connection to the node. It validates each request's query parameters, because only here do the
+// generated handlers expose the request as a message.
 type checkedConn struct{ grpc.ClientConnInterface }
 
 // Invoke implements [grpc.ClientConnInterface].
@@ -56,7 +57,8 @@ func (s answers) SendMsg(m any) error {
 	return s.ClientStream.SendMsg(m)
 }
 
-// Header returns the error of a stream that ends before its first answer, so that the error looks like a unary call's.
+// Header returns the stream's header. If the stream fails before its first response, Header returns that error, so that the failure
+// looks like that of a unary call.
 func (s answers) Header() (metadata.MD, error) {
 	md, err := s.ClientStream.Header()
 	if md == nil && err == nil {

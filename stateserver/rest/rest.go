@@ -103,9 +103,9 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to.ServeHTTP(w, r)
 }
 
-// refusal returns the status and the reason for a request that must not reach an API, or 0 for an acceptable request. A browser
-// presents the user's certificate and reaches the user's loopback ports on behalf of any web page, so every request that a page
-// could have sent is refused.
+// refusal returns the status and the reason for a request that must not reach an API, or 0 for an acceptable request. Every request
+// that a web page could have sent is refused, because any page can make a browser present the user's certificate and reach the
+// user's loopback ports.
 func refusal(r *http.Request) (httpStatus int, why string) {
 	if origin := r.Header.Get("Origin"); origin != "" {
 		if u, err := url.Parse(origin); err != nil || u.Host != r.Host {

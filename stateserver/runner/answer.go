@@ -36,8 +36,8 @@ func (a *answerReader) take(m *simplev1.Answer) error {
 	return a.failed("S11", a.postponed(m))
 }
 
-// `postponed` takes back the records that the program left unprocessed. The first record of a call cannot be postponed, so each
-// call makes progress.
+// `postponed` requeues the records that the program left unprocessed. The first record of a call cannot be postponed, so each call
+// makes progress.
 func (a *answerReader) postponed(m *simplev1.Answer) error {
 	previous := uint32(0)
 	for _, row := range m.GetPostponed() {

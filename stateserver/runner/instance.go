@@ -53,7 +53,8 @@ func (f *function) open(at rounds.Place) (rounds.Instance, error) {
 	return in, nil
 }
 
-// localOutputs returns the outputs whose values only go back to the program, within one round of the same attempt (rule S20).
+// localOutputs returns the outputs whose values the node only passes back to the program, within the same round and attempt (rule
+// S20). `receivers` lists the operators in other subtasks that the chain sends records to.
 func (f *function) localOutputs(receivers []string) (local []uint32) {
 	isSent := func(uid string) bool { return slices.Contains(receivers, uid) }
 	for output, u := range f.uses {
@@ -173,10 +174,11 @@ func (in *instance) Process(b *rounds.Batch, to rounds.Effects) error {
 	return in.notOneEach()
 }
 
-// keptBytes is the most memory that an instance keeps for the values of its next call.
+// keptBytes is the largest buffer for values that an instance reuses for its next call. A larger buffer is freed.
 const keptBytes = 2 << 20
 
-// dropLarge frees the memory of a large record right after its call, since the node's budget takes that memory back.
+// dropLarge frees the buffer for values if it has grown beyond keptBytes. It runs right after a call, because the buffer is then no
+// longer charged to the node's memory budget.
 func (in *instance) dropLarge() {
 	if cap(in.values.Data) > keptBytes {
 		in.values.Data = nil

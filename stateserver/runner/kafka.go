@@ -93,7 +93,8 @@ func (s sessionSink) Open(ctx context.Context, options sink.OpenOptions) (sink.W
 	return sessionWriter{w, s.session}, err
 }
 
-// sessionWriter confirms nothing once its session has ended, so no checkpoint passes the row that ended the session.
+// sessionWriter is a sink writer that confirms no writes once its session has ended. As a result, no checkpoint can include the row
+// that ended the session.
 type sessionWriter struct {
 	sink.Writer
 	session *session

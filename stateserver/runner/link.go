@@ -12,8 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// leaveAfter is how long a program stays at a node that has sent one of the program's slots away, so that the program's other slots
-// can finish the same checkpoint.
+// leaveAfter is how long a session continues after the node has told one of its slots to move to another node. The delay lets the
+// program's other slots finish the same checkpoint.
 const leaveAfter = 500 * time.Millisecond
 
 // `link` connects the engine to the node for one session. It implements job.Embedder. When a Go program would switch to another
@@ -28,7 +28,7 @@ func (l link) Dial(address string) (*grpc.ClientConn, error) {
 	return l.cfg.Node().DialFor(l.ctx, address, job.DialOptions()...)
 }
 
-// Submitted implements job.Embedder. It records the outcome in the ticket, which the program gets before any call.
+// Submitted implements job.Embedder. It records the outcome in the ticket, and sends the ticket to the program before any call.
 func (l link) Submitted(err error) {
 	l.change(func() { l.admitted = err == nil })
 	switch reason, _ := slot.ReasonOf(err); {
@@ -42,7 +42,8 @@ func (l link) Submitted(err error) {
 	l.beat(false)
 }
 
-// AttachFailed implements job.Embedder. Once a slot has been welcomed, the slots report the node's problems themselves.
+// AttachFailed implements job.Embedder. It ends the session if err means that this node is unavailable. Once a host has accepted a
+// slot, it does nothing, because the slots then report such problems themselves.
 func (l link) AttachFailed(err error) {
 	if !l.welcomed.Load() {
 		l.leaveFor(err)

@@ -58,8 +58,8 @@ type use struct {
 	// keyTypes lists the key types of the keyed inputs that read the output.
 	keyTypes      []string
 	kafka, custom bool
-	// `takers` lists the uids of the steps that the output's values reach. `kept` is set if the node may look at the values, or
-	// keep them beyond a round.
+	// `takers` lists the uids of the steps that the output's values reach. `kept` is set if the node may inspect the values or
+	// store them beyond the current round.
 	takers []string
 	kept   bool
 }

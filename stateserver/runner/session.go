@@ -21,12 +21,13 @@ import (
 )
 
 const (
-	// maxAnswerBytes limits the total size of the answers that a stream has sent but the node has not yet processed. partBytes is
-	// the overhead that is counted for each message of an answer.
+	// maxAnswerBytes limits the total size of a stream's answers that the node has received but not yet processed. partBytes is the
+	// overhead that is counted for each message of an answer.
 	maxAnswerBytes, partBytes = 256 << 20, 512
-	// chargedBytes is the size from which an answer counts against the node's memory budget.
+	// chargedBytes is the threshold for memory accounting: an answer counts against the node's memory budget only once it reaches
+	// this size.
 	chargedBytes = 256 << 10
-	// heldLines is how many log lines may wait for the stream. Further lines are dropped.
+	// heldLines is how many log lines may be queued for sending to the program. Further lines are dropped.
 	heldLines = 256
 	// lookEvery is how often the session checks whether the program's readiness has changed.
 	lookEvery = 250 * time.Millisecond
@@ -36,7 +37,7 @@ const (
 type session struct {
 	cfg    Config
 	stream grpc.BidiStreamingServer[simplev1.RunRequest, simplev1.RunResponse]
-	// ctx ends with the session. `working` ends then too, and also when the program asks to stop.
+	// ctx ends with the session. `working` ends with the session too, or earlier if the program asks to stop.
 	ctx, working context.Context
 	end          context.CancelCauseFunc
 	stop         context.CancelFunc
@@ -69,7 +70,7 @@ type openCall struct {
 	parts []*simplev1.Answer
 	bytes int
 	done  chan struct{}
-	// `reads` holds the read request whose answer the program is waiting for.
+	// `reads` delivers the program's pending read request, which the node must answer before the call can continue.
 	reads chan *simplev1.Read
 	// `job` names the job that is charged for a large answer. The session's mu guards `memory`. If the node has no room, parts of
 	// the answer are dropped and `err` is set.

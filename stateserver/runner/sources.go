@@ -62,7 +62,8 @@ func sourceSpec(c *simplev1.ConnectorSource) connector.Spec {
 	return connector.Spec{Connector: c.GetConnector(), Topics: c.GetPaths(), Properties: c.GetProperties(), RowType: c.GetRowType()}
 }
 
-// `ordered` is a source for which the program has set watermarks, and so has promised an order.
+// `ordered` wraps a source for which the program has set watermarks. By setting them, the program promises that the records are
+// ordered by time, so the source does not hold event time back.
 type ordered struct{ source.Stateful }
 
 // HoldsTime implements source.Stateful.
@@ -73,7 +74,7 @@ func withTimestamps(s *simplev1.Step) bool {
 	return s.GetKafkaSource().GetWithTimestamps() || s.GetConnectorSource().GetWithTimestamps() || s.GetProgramSource().GetWithTimestamps()
 }
 
-// moreAtOnce is how many rows share one allocation.
+// moreAtOnce is how many rounds.More values are allocated together, to avoid one allocation for each row.
 const moreAtOnce = 128
 
 // rowsOf returns a reader that builds rows with the fields that a source asks for.

@@ -85,10 +85,12 @@ func edgeRowsOf(s *simplev1.Step) rounds.Reader {
 	}
 }
 
-// maxEdgeRow is the largest row that is sent to a program of the full protocol. It leaves room in a message for a key and headers.
+// maxEdgeRow is the size limit of a row that is sent to a program of the full protocol. A larger row is marked as unreadable. The
+// limit leaves room in a message for a key and headers.
 const maxEdgeRow = 3 << 20
 
-// markUnreadable returns the value that stands for unreadable input or, if `why` is nil, for a row that is too large.
+// markUnreadable returns a placeholder value for input that cannot be decoded, with `why` as the reason. A nil `why` means that the
+// row is too large.
 func markUnreadable(input []byte, why error) []byte {
 	if why == nil {
 		why = fmt.Errorf("the row has %d bytes, but at most %d can be sent to this program", len(input), maxEdgeRow)

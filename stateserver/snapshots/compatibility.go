@@ -51,8 +51,8 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 	return nil
 }
 
-// CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot stores under the same uid. Such a
-// job was admitted only because it asked to drop that state, so the state must not be restored.
+// CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot stores under the same uid. A job
+// with such an operator was admitted only because it asked to drop the old state, so that state must not be restored.
 func (r *Reader) CheckDefinition(now *holdfastv1.Operator) *holdfastv1.Error {
 	return jobspec.CheckDefinition(r.Operator(now.GetUid()).GetOperator(), now)
 }
@@ -97,7 +97,8 @@ func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Opera
 	return coordinator.CheckRestoredOperatorState(declared, operatorStateBytes(old), old.Operator.GetParallelism(), now.Parallelism)
 }
 
-// tooEarly refuses a conversion that hosts of an older build would not perform.
+// tooEarly returns the error for a state whose type or TTL has changed, while some nodes still run a release that cannot convert
+// the state.
 func tooEarly(kind, uid, name string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
 		fmt.Sprintf("%s %q of operator %q has another type or TTL in the snapshot than in the job, which is possible only once every node "+
@@ -129,8 +130,8 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 			}
 			restored = true
 		case now.Definition != nil && old.Operator.GetDefinition() != nil && d.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS:
-			// The windows are the same, so these timers were for early results, or the other client declares them without using
-			// them.
+			// The job may omit these timers. Its windows are unchanged, so the timers either served early results or were declared,
+			// but never used, by the client that took the snapshot.
 		case d.GetName() == coordinator.WaitingForTimers && !coordinator.HasOwnTimers(now):
 			// This state belongs to the timers, which are checked separately.
 		case !allow && hasState(old):
@@ -161,8 +162,8 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("operator %q %s", now.Uid, what), "operator_uid", now.Uid)
 }
 
-// HashedOperators returns the operators of the snapshot, except those whose max parallelism in the snapshot is a source's partition
-// count.
+// HashedOperators returns the snapshot's operators, except for stateful ones that are co-partitioned with a source. For those, the
+// max parallelism in the snapshot is merely the source's partition count.
 func (r *Reader) HashedOperators() (operators []*holdfastv1.Operator) {
 	for _, o := range r.snap.Metadata.Operators {
 		if len(o.Operator.GetStates()) == 0 || !r.ByPartition(o.Operator.GetUid()) {
@@ -172,8 +173,8 @@ func (r *Reader) HashedOperators() (operators []*holdfastv1.Operator) {
 	return operators
 }
 
-// Partitions returns how many partitions a source had in the snapshot, if the job restores its co-partitioned state and keeps it by partition.
-// Otherwise it returns 0.
+// Partitions returns how many partitions the given source had in the snapshot. It returns 0 unless the job restores state that is
+// co-partitioned with that source, and remains co-partitioned.
 func (r *Reader) Partitions(spec *holdfastv1.JobSpec, source string) (n uint32) {
 	heads := coordinator.ChainHeads(spec.Operators)
 	for _, o := range spec.Operators {

@@ -15,8 +15,8 @@ import (
 
 // Delete deletes a checkpoint or savepoint, given its directory, and returns the number of deleted files. A snapshot that is
 // already gone is not an error. Delete keeps files that neighbouring checkpoints share, and files that Holdfast did not write. The
-// manifest is deleted last, so an interrupted deletion can be finished later; meanwhile no job can start from the snapshot, because
-// CheckFiles finds files missing.
+// manifest is deleted last, so an interrupted deletion can be finished later. No job can start from a partly deleted snapshot,
+// because CheckFiles detects the missing files.
 func Delete(ctx context.Context, registry *storage.Registry, url string) (files int, err error) {
 	return DeleteClaimed(ctx, registry, url, nil)
 }

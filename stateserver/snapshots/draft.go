@@ -60,7 +60,7 @@ const (
 	draftInline   = 20 << 10 // the default of execution.checkpointing.data-inline-threshold
 )
 
-// draftBytes is how many bytes of entries a draft sorts in memory.
+// draftBytes is how many bytes of entries a draft sorts in memory before it spills them to a file.
 const draftBytes = 16 << 20
 
 // draftOperator is an operator of a draft.
@@ -131,8 +131,8 @@ func (d *Draft) find(uid string) *draftOperator {
 	return nil
 }
 
-// Change sets the description of an operator in the savepoint. The caller must have validated the descriptors. Change returns the
-// reason for a refusal, or "".
+// Change applies c to an operator of the savepoint. The caller must have validated the descriptors in c. Change returns the reason
+// if it refuses the change, and "" otherwise.
 func (d *Draft) Change(c *holdfastv1.OperatorChange) string {
 	o := d.find(c.OperatorUid)
 	if c.Removed {
@@ -374,7 +374,8 @@ func (d *Draft) move() error {
 	return errors.Join(err, all.close())
 }
 
-// regroup re-adds the retained states of each operator whose number of key groups changes, as if a program had sent those states.
+// regroup handles the operators whose number of key groups changes. It reads their states from the base snapshot and adds them to
+// the draft, as if a program had sent them.
 func (d *Draft) regroup(ctx context.Context) error {
 	for _, o := range d.operators {
 		if o == nil || o.base == nil || o.groups == 0 {

@@ -45,8 +45,8 @@ func (j *joined) add(part []byte) error {
 	return nil
 }
 
-// largeValues holds the rows of lists and maps that are too large for one value, for one state and key group. Most keys sort before
-// all rows. Keys that sort after the rows (keyedstate.BehindRows) have only whole values.
+// largeValues collects the rows of lists and maps that are too large to store as one value, for one state and key group. Most keys
+// sort before all of these rows. A key that sorts after the rows (keyedstate.BehindRows) always has its value stored whole.
 type largeValues struct {
 	state, group uint32
 	at           int // the state in the file

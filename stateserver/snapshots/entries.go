@@ -20,7 +20,7 @@ type Wanted struct {
 	Number uint32
 	// As is the job's declaration of the state, for [Reader.EntriesAs]. If nil, the snapshot's declaration is used.
 	As *holdfastv1.StateDescriptor
-	// NowMs is the timestamp for values that had none, if As has a TTL.
+	// NowMs is the timestamp that values without one are given, if As has a TTL.
 	NowMs int64
 }
 

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// Evolution converts the values of a state in a snapshot to the form that a job declares. It adds or removes the timestamps of a TTL, widens
-// int64 to float64, and prefixes the type version to values that a migration may have to convert. [jobspec.CheckRestorable] must have accepted
-// the two descriptors. It is not safe for concurrent use.
+// Evolution converts the values of a state in a snapshot to the form that a job declares. It adds or removes the timestamps of a
+// TTL, widens int64 to float64, and prepends the type version to values that a migration may have to convert.
+// [jobspec.CheckRestorable] must have accepted the two descriptors. It is not safe for concurrent use.
 type Evolution struct {
 	was, now layout
 	takenMs  int64 // when the snapshot was taken
@@ -72,8 +72,9 @@ func (e *Evolution) widens(version uint32) bool {
 	return jobspec.Widens(jobspec.TypeOf(e.was.types, version), to)
 }
 
-// Stored converts one stored value; the result is valid until the next call. `found` is false if the value had expired when the
-// snapshot was taken and the job has no TTL that would hide it. A malformed value yields backend.ErrDamaged.
+// Stored converts one stored value; the result is valid until the next call. `found` is false if the value must be dropped, because
+// it had expired when the snapshot was taken and the job no longer has a TTL that would hide it. A malformed value yields
+// backend.ErrDamaged.
 func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) {
 	out := e.scratch[:0]
 	for rest := stored; ; {

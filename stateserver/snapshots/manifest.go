@@ -104,8 +104,8 @@ func statesOf(v *coordinator.SnapshotVertex, uid string) []*holdfastv1.StateId {
 	return out
 }
 
-// WriteNative writes the manifest of a checkpoint whose files the state backend wrote. The manifest refers to those files.
-// WriteNative copies only output that is not yet published.
+// WriteNative writes the manifest of a checkpoint whose files the state backend wrote. The manifest refers to those files. The only
+// data that WriteNative copies is unpublished output.
 func WriteNative(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source) error {
 	return writeManifest(ctx, to, snap, src, nativeManifest(snap, to))
 }

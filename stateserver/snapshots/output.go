@@ -20,13 +20,13 @@ import (
 // outputDir is the directory for the output that is copied for a manifest.
 const outputDir = "output"
 
-// maxInlineOutput is how many bytes of output a manifest may hold inline. A restore puts those bytes into one log entry, together
-// with everything else that the restore needs.
+// maxInlineOutput is how many bytes of output a manifest may hold inline; further output is written to files. The limit is low
+// because a restore puts the inline bytes into one log entry, together with everything else that the restore needs.
 const maxInlineOutput = 32 << 10
 
-// putOutput adds the unpublished output to the manifest, and copies what cannot stay in place. A savepoint copies all the output,
-// because a savepoint must not depend on another directory. A checkpoint copies output from the directory of the job's restore
-// point, and output in the log that exceeds maxInlineOutput.
+// putOutput adds the unpublished output to the manifest, and copies any output that the manifest cannot refer to in place. For a
+// savepoint it copies all output, because a savepoint must not depend on another directory. For a checkpoint it copies the output
+// that lies in the directory of the job's restore point, and any output in the log beyond maxInlineOutput.
 func putOutput(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source, m *holdfastv1.CheckpointMetadata) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(writers)

@@ -39,7 +39,7 @@ func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error
 		_, err = to.Files.DeleteUnfinished(ctx, "", farFuture)
 	}
 	if err == nil && !whole {
-		// Some of the output may have been published since.
+		// Delete the output that the earlier try copied, because some of it may have been published since.
 		err = to.Files.DeleteAll(ctx, outputDir)
 	}
 	if err == nil && !whole {
@@ -56,10 +56,11 @@ type Outcome struct {
 	Earlier []string
 }
 
-// Tidy deletes the directories that did not become the savepoint: this leader's, and those of leaders of recent terms who were
-// interrupted. It deletes nothing before the log names the savepoint, since until then any of the directories may still become the
-// savepoint. It never deletes what another cluster wrote, because a cluster restored from a backup does not know what its
-// predecessor recorded later. Each manifest is deleted first, so that no partly deleted directory looks like a savepoint.
+// Tidy deletes the copies of a savepoint that the log did not record as the result. It checks this leader's directory and those of
+// the previous `before` terms. It deletes nothing until the log has recorded an outcome, because until then any copy may still
+// become the savepoint. It never deletes what another cluster wrote, because a cluster that is restored from a backup does not know
+// what the original cluster recorded after the backup. Each manifest is deleted first, so that no partly deleted directory looks
+// like a savepoint.
 func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 	var errs []error
 	for term := s.Term - min(before, s.Term); term <= s.Term; term++ {

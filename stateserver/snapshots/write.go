@@ -46,9 +46,9 @@ type Target struct {
 	Retry  storage.RetryPolicy
 }
 
-// WriteCanonical writes the state of a completed checkpoint in the canonical format, and then the manifest. It holds one block of each open
-// file in memory. Writing the same checkpoint again, on any node, yields the same names and bytes; only the manifest may list less output, as
-// more of it is published.
+// WriteCanonical writes the state of a completed checkpoint in the canonical format, and then the manifest. It holds one block of
+// each open file in memory. Writing the same checkpoint again, on any node, yields the same names and bytes; only the manifest may
+// differ, because it omits output that has been published since.
 func WriteCanonical(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source) error {
 	m := manifestOf(snap, to)
 	g, gctx := errgroup.WithContext(ctx)

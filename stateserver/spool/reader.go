@@ -62,7 +62,8 @@ func (r *Reader) raw() ([]byte, error) {
 	return r.frame, nil
 }
 
-// `growth` is how many bytes are allocated at a time while reading a frame, because the frame's declared length may be corrupt.
+// `growth` is how many bytes are allocated at a time while reading a frame. The buffer grows in steps because the frame's declared
+// length may be corrupt.
 const growth = 256 << 10
 
 func (r *Reader) fill(size int) error {

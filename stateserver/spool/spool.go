@@ -12,8 +12,8 @@ import (
 const (
 	// segmentBytes is the size at which a segment file is closed.
 	segmentBytes = 8 << 20
-	// cutBytes is the minimum size at which a cut closes a segment file. As a result, less than this amount of each sink's
-	// completed output stays on the disk, and small checkpoints do not each create a file.
+	// cutBytes is the threshold for closing a segment file at a checkpoint's cut: a smaller file stays open, so that small
+	// checkpoints do not each create a file. As a result, up to this much of each sink's completed output stays on the disk.
 	cutBytes = 1 << 20
 	// CutsKept is the number of checkpoints whose cuts a spool remembers. It exceeds the number of checkpoints that can be pending
 	// at once.
@@ -31,7 +31,7 @@ type Spool struct {
 	err error
 }
 
-// A `cut` records the position at which a checkpoint cut the output of each sink.
+// A `cut` records, for each sink, the position at which a checkpoint's output ends.
 type cut struct {
 	checkpoint uint64
 	at         []place

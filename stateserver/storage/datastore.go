@@ -58,7 +58,7 @@ type Stager interface {
 	io.Writer
 	// Finish makes the staged file durable.
 	Finish() (StagedFile, error)
-	// Abort removes the staged file, even after Finish. Whatever it cannot remove is left to Sweep.
+	// Abort removes the staged file, even after Finish. Sweep later removes anything that Abort could not.
 	Abort()
 }
 

@@ -9,12 +9,13 @@ import (
 	"sync"
 )
 
-// skipAhead is the distance up to which a ReaderAt discards bytes from its stream instead of requesting another range. Reading that
-// many bytes costs about as much as a request.
+// skipAhead is the largest gap that a ReaderAt skips by reading and discarding bytes. For a larger gap it requests a new range.
+// Reading this many bytes costs about as much as a request.
 const skipAhead = 256 << 10
 
-// ReaderAt provides random access to the content of a handle. It checks size and tail but no hash, so it suits formats with their
-// own checksums. Reads at rising offsets share one stream, so reading a file block by block takes one request.
+// ReaderAt provides random access to the content of a handle. It checks the file's size and last bytes, but not its hash, so it
+// suits formats with their own checksums. Reads at rising offsets share one stream, so reading a file block by block takes one
+// request.
 //
 // A ReaderAt is safe for concurrent use, but serializes reads.
 type ReaderAt struct {
@@ -97,7 +98,7 @@ func (r *ReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// tailAt serves a read from the tail, without a request.
+// tailAt serves a read from the file's last bytes, which the handle stores, without a request to the storage.
 func tailAt(p []byte, tail string) (int, error) {
 	n := copy(p, tail)
 	if n < len(p) {

@@ -38,8 +38,8 @@ func DeleteOwn(ctx context.Context, s Storage, dir string, own func(name string)
 
 var unfinishedName = regexp.MustCompile(`^\.tmp-[A-Z2-7]{12}-.`)
 
-// UnfinishedPath returns a new path at which a file system keeps a file until the file is committed. The path is beside dest, so
-// that a rename commits the file, and is hidden from listings.
+// UnfinishedPath returns a new temporary path for writing a file that will be committed as dest. The path is in the same directory
+// as dest, so that a rename commits the file. Listings hide the path.
 func UnfinishedPath(dest string) string {
 	return path.Join(path.Dir(dest), ".tmp-"+rand.Text()[:12]+"-"+path.Base(dest))
 }

@@ -11,9 +11,9 @@ import (
 
 // Scheme opens the storages of one URL scheme.
 type Scheme interface {
-	// Open returns the storage of a directory at or below `root`. It returns ErrRefused for a path that escapes the root in a way
-	// that the name does not show, and ErrInvalidName for a path that the scheme cannot interpret. The root must exist, but the
-	// directory need not. ctx applies only to this call.
+	// Open returns the storage of a directory at or below `root`. It returns ErrRefused for a path that escapes the root
+	// indirectly, such as through a symbolic link, and ErrInvalidName for a path that the scheme cannot interpret. The root must
+	// exist, but the directory need not. ctx applies only to this call.
 	Open(ctx context.Context, root, dir Location) (Storage, error)
 }
 

@@ -17,7 +17,8 @@ type RetryPolicy struct {
 	Elapsed time.Duration // total time after which no new try starts
 }
 
-// DefaultRetry outlasts the restart of a server, but not an outage: it is better for a checkpoint to fail and be followed by the next one.
+// DefaultRetry is the default retry policy. It retries for long enough to survive a server restart, but not an outage. In an outage
+// it is better to fail the checkpoint and let the next one try.
 var DefaultRetry = RetryPolicy{Initial: 100 * time.Millisecond, Max: 5 * time.Second, Elapsed: 20 * time.Second}
 
 // NoRetry tries once.

@@ -48,8 +48,8 @@ type Storage interface {
 	Delete(ctx context.Context, name string) error
 
 	// DeleteAll removes the files that List yields for dir, unfinished files, and the directories that this leaves empty, including
-	// dir. A missing directory is not an error. Nobody may write below dir meanwhile. Use [DeleteOwn] where somebody else may have
-	// put files there.
+	// dir. A missing directory is not an error. Nobody may write below dir meanwhile. Use [DeleteOwn] if dir may contain files that
+	// Holdfast did not write.
 	DeleteAll(ctx context.Context, dir string) error
 
 	// DeleteUnfinished removes the unfinished files below dir that were last written before the given time, by the storage's clock.

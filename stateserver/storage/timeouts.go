@@ -18,10 +18,10 @@ const (
 	callLimit = 2 * time.Minute
 	// wholeLimit is the deadline of calls whose work grows with the data: Commit and DeleteAll.
 	wholeLimit = 10 * time.Minute
-	// partingLimit is how long a call may take to return after its context has ended.
+	// partingLimit is how long to wait for a call to return after its context has ended. The call is then abandoned.
 	partingLimit = 250 * time.Millisecond
-	// maxHanging limits how many abandoned calls to one root may still be running. Each holds a goroutine, and on a mount also a
-	// thread.
+	// maxHanging limits how many abandoned calls to one root may still be running. At the limit, new calls fail at once. Each
+	// abandoned call holds a goroutine, and on a mount also a thread.
 	maxHanging = 100
 	// pieceSize is the most bytes that one call reads or writes.
 	pieceSize = 256 << 10
@@ -37,7 +37,7 @@ type call[T any] struct {
 	do      func() (T, error)
 	// `late` receives the result of an abandoned call, in that call's goroutine. It may be nil.
 	late func(T, error)
-	// `parting` marks a call that releases a resource. Such calls are made even beyond maxHanging.
+	// `parting` marks a call that releases a resource. Such calls are made even if maxHanging has been reached.
 	parting bool
 }
 
@@ -101,7 +101,7 @@ func (b *bounded) Unwrap() Storage { return b.s }
 // URL implements [Storage].
 func (b *bounded) URL() string { return b.s.URL() }
 
-// `one` runs a call that leaves nothing open.
+// `one` runs a call whose result needs no cleanup if the call is abandoned.
 func one[T any](ctx context.Context, b *bounded, op, name string, limit time.Duration, do func(ctx context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -273,8 +273,8 @@ func (b *bounded) Open(ctx context.Context, name string, offset, length int64) (
 	return &boundedReader{b: b, name: name, ctx: ctx, cancel: cancel, in: in}, nil
 }
 
-// boundedReader reads into its own buffer, which an abandoned call may still fill. It reads ahead by growing amounts, because a
-// handover to another goroutine costs about as much as a small read.
+// boundedReader reads into a buffer of its own, because an abandoned call may still write to the buffer. It reads ahead by growing
+// amounts, because handing a call to another goroutine costs about as much as a small read.
 type boundedReader struct {
 	b      *bounded
 	name   string

@@ -23,7 +23,7 @@ func (x *session) openState(f facts) {
 	})
 }
 
-// loadState loads a snapshot into the log as the state of an attempt that starts from that snapshot. The caller holds mu.
+// loadState starts an attempt from a snapshot, by loading the snapshot's state into the log. The caller holds mu.
 func (x *session) loadState(f facts) {
 	x.log.Info("loading the state of a subtask into the log", "token", f.subtask.Token, "subtask", f.assign.SubtaskIndex, "checkpoint", f.assign.RestoredCheckpointId)
 	x.prepare(f, func(ctx context.Context) (*hosting.State, error) {
@@ -31,9 +31,9 @@ func (x *session) loadState(f facts) {
 	})
 }
 
-// prepare sends a newly taken attempt to the client, once `load` has opened the attempt's keyed state and the operator state has
-// been read. Both steps run in the background. `load` returns the state on this host, or nil if the state is in the log. The caller
-// holds mu.
+// prepare readies a new attempt in the background, and then sends the attempt to the client. It opens the keyed state by calling
+// `load`, and reads the operator state. `load` returns the state on this host, or nil if the state is in the log. The caller holds
+// mu.
 func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.State, error)) {
 	x.hold.opening, x.hold.restore = true, storage.NewMeter()
 	token, ctx := x.hold.token, storage.WithMeter(x.hold.ctx, x.hold.restore)
@@ -65,7 +65,7 @@ func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.Stat
 	})
 }
 
-// piecedValueBytes is the size of the largest value that may arrive in pieces.
+// piecedValueBytes is the size limit of a value that a client sends in several pieces (docs/protocol.md, 5.14).
 const piecedValueBytes = 16 << 20
 
 // `assigned` hands an attempt to the client. The caller holds mu.

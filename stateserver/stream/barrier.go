@@ -31,10 +31,12 @@ type barrier struct {
 	checkpoint uint64
 	state      barrierState
 	startDelay time.Duration
-	// `alignment` is nil unless a barrier from another subtask arrived first.
+	// `alignment` is the time in microseconds from the first barrier of another subtask until this barrier was sent. It is nil if
+	// no such barrier arrived.
 	alignment        *uint64
 	sentAt, passedAt time.Time
-	// `time` is the event time at the cut. passedOn is the watermark that the client had passed on by then, if a reader needs it.
+	// `time` is the event time at the cut. passedOn is the watermark that the client had passed on at the cut, or nil if that is
+	// not needed (see cutMark).
 	time, passedOn *watermark.Mark
 	// `end` is nil unless the cut is after the end of the input.
 	end *cutAtEnd
@@ -170,8 +172,8 @@ func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 	}
 }
 
-// restartIfDrained fails the attempt if the job continues although its event time has reached the end of time, because every record
-// would then be late.
+// restartIfDrained fails the attempt if the job continues after a drain has moved event time to the end of time. Every further
+// record would be late.
 func (bs *barriers) restartIfDrained() {
 	if bs.drains == 0 || bs.aborted < bs.drains {
 		return
@@ -181,8 +183,8 @@ func (bs *barriers) restartIfDrained() {
 		"the job was being drained, and its savepoint failed after event time had come to its end; the job continues from the previous checkpoint"))
 }
 
-// cutPatience is how long a process may take to make the cut for a savepoint, in a job without checkpoints. Clients of the first
-// release never make the cut if their source has not opened, and nothing else would end the wait.
+// cutPatience is how long a process may take to make the cut for a savepoint, in a job without checkpoints. The savepoint is then
+// aborted. The timeout is needed because clients of the first release never make the cut if their source has not opened.
 const cutPatience = 30 * time.Second
 
 // checkCut aborts a savepoint if the process does not make the cut in time. It applies only to jobs without checkpoints.

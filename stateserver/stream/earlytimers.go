@@ -7,8 +7,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// earlyTimers detects when the clock may have fired the program's timers before in-order records arrived. Windows and joins revise
-// their results in that case, but a fired timer cannot be taken back.
+// earlyTimers detects timers that may have fired too early. While a source is silent, the clock advances the watermark, so a timer
+// can fire before an in-order record with an earlier timestamp arrives. Windows and joins then revise their results, but the
+// effects of a program's timer cannot be undone.
 type earlyTimers struct {
 	source string
 	// `newest` holds the highest timestamp of each split. It is nil if there is nothing to detect.

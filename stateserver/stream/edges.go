@@ -133,8 +133,9 @@ func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 	return true
 }
 
-// `close` closes the exchange port when the attempt ends. If the log was asked to finish the subtask, other subtasks wait to learn
-// that the subtask has finished. The outcome appears in this node's state, possibly after the stream is gone.
+// `close` closes the exchange port when the attempt ends. If the subtask is finishing, `close` first waits in the background for
+// the log's outcome, which may arrive after the stream is gone. If the subtask did finish, the port announces that to the other
+// subtasks.
 func (e *heldEdges) close(x *session, subtask, token uint64) {
 	if !e.finishing {
 		e.port.Close()

@@ -20,13 +20,13 @@ type heldTime struct {
 	strategy *holdfastv1.WatermarkStrategy
 	// `member` is nil unless the source is in an alignment group.
 	member *watermark.Member
-	// `ordered` holds the orders that were sent together with the newest watermark.
+	// `ordered` holds the instructions that the source received with the newest watermark.
 	ordered sourceOrders
-	// `passed` is the newest watermark that the client has passed on. `followed` is set if acks must include that watermark. `busy`
-	// is set if any watermark since the last cut was not idle.
+	// `passed` is the newest watermark that the client has passed on, which means that the client has fired its timers. `followed`
+	// is set if acks must include that watermark. `busy` is set if any watermark since the last cut was not idle.
 	passed         watermark.Mark
 	followed, busy bool
-	// passedBefore is the watermark that had been passed on when the restored snapshot was taken.
+	// passedBefore is the value that `passed` had when the restored snapshot was taken.
 	passedBefore watermark.Mark
 	// `told` is the newest watermark sent to the client. underWay holds the watermarks that the client has not passed on yet; a
 	// source has at most one.
@@ -34,7 +34,7 @@ type heldTime struct {
 	underWay []watermark.Mark
 	// `last` is set once the source has processed its last record.
 	last bool
-	// hasDataTime is set unless data time is simply the watermark.
+	// hasDataTime is set if data time is tracked separately. Otherwise it equals the watermark.
 	hasDataTime bool
 	// `resumed` is set if the attempt began on another stream, so the client reports its progress again here.
 	resumed bool
@@ -42,9 +42,9 @@ type heldTime struct {
 	// BarrierPassed.
 	cutAt watermark.Mark
 	cut   timeCut
-	// `look` is the timer for changes that are caused only by the passing of time.
+	// `look` is the timer that recomputes the watermark when only the passing of time can change it.
 	look *time.Timer
-	// `room` keeps the data that windows retain for revisions within the state's size limits.
+	// `room` limits the data that windows retain for revisions, so that the state stays within its size limits.
 	room revisionRoom
 	// `end` holds the chain's behaviour at the end of the input, and information about earlier runs that ended.
 	end inputEnd
@@ -216,8 +216,9 @@ func (t *heldTime) tell() {
 	}
 }
 
-// `wake` tells the receivers that a source is no longer idle (rule T8). It is called before output goes to an edge. SourceTimes
-// arrives after the output, so a slow receiver would otherwise ignore this source until it had worked through those records.
+// `wake` tells the downstream subtasks that a source is no longer idle (rule T8). It is called before output goes to an edge. The
+// client's SourceTimes message arrives only after the output, so without `wake` a slow receiver would treat this source as idle
+// until it had processed those records.
 func (t *heldTime) wake(output *holdfastv1.OutputBatch) {
 	if t == nil || t.source == nil || t.strategy.GetFollowsSink() != "" {
 		return
@@ -307,8 +308,8 @@ func (t *heldTime) resume(m watermark.Mark) {
 	}
 }
 
-// atCut records the subtask's event time at a cut. That is the newest watermark before which all records are processed, whether or
-// not that watermark's timers have fired.
+// atCut records and returns the subtask's event time at a cut. That time is the newest watermark for which all preceding records
+// are processed, whether or not its timers have fired.
 func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	if t == nil {
 		return nil
@@ -343,8 +344,8 @@ func (t *heldTime) outputTime() *int64 {
 	return new(t.passed.DataTime())
 }
 
-// putTimes sets the time in each position to the split's event time at the cut. Times that this stream has not seen stay unset; the
-// splits report them again.
+// putTimes sets the time in each position to the split's event time at the cut. If this stream has seen no time for a split, the
+// position's time stays unset, and the split reports it again later.
 func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {
 	for _, p := range positions {
 		p.MaxTimestampMs = nil

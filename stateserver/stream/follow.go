@@ -29,8 +29,8 @@ type facts struct {
 	watermarks *holdfastv1.WatermarkStrategy
 	// `time` is the event time in the attempt's restore point.
 	time coordinator.RestoredTime
-	// `followed` is set if any source of the job follows a sink. `written` is the time of the sink that this subtask's source
-	// follows.
+	// `followed` is set if any source of the job takes its event time from a sink of the same job. If this subtask's source does,
+	// `written` is the event time up to which that sink has written.
 	followed bool
 	written  []coordinator.SinkTime
 	// inFlight holds the in-flight records of the checkpoint that an attempt starts from.
@@ -103,9 +103,9 @@ func (x *session) follow() {
 	}
 }
 
-// beatsOfSilence is the number of silent beats that make up the session timeout. Beats are counted instead of reading a clock, so
-// that a host that was stopped and resumes (SIGSTOP, a suspended machine) does not mistake its own pause for the silence of its
-// clients.
+// beatsOfSilence is the number of periodic checks (beats) without a message after which a client's session times out. The host
+// counts beats instead of reading a clock, so that after a pause of its own (SIGSTOP, a suspended machine) it does not conclude
+// that its clients were silent.
 const beatsOfSilence = 8
 
 // checkHeard ends the stream of a silent client, and any stream of a node that cannot serve. The caller holds mu.
@@ -216,8 +216,9 @@ func (x *session) follows(f facts) {
 	}
 }
 
-// revoke tells the client that it has lost the subtask. A refused flush or a Finished also removes the subtask, through its own log
-// entry. The client then gets that answer instead, no matter which is noticed first.
+// revoke tells the client that it has lost the subtask. If the cause is a refused flush or the client's own Finished, revoke sends
+// the answer to that frame instead of a Revoke message. The client thus gets the same message whether this host first sees the
+// frame's result or the loss of the subtask.
 func (x *session) revoke(f facts) {
 	var v coordinator.SubtaskView
 	x.view(func(view *coordinator.View) { v, _ = view.Subtask(x.hold.subtask) })
@@ -252,7 +253,7 @@ func (x *session) ackThrough(seq uint64) {
 	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{FencingToken: x.hold.token, ThroughSeq: seq}}})
 }
 
-// begin tells the client of a new token, either for the attempt that Hello resumed or for a new assignment.
+// begin tells the client of a new fencing token, either for the attempt that Hello resumed or for a new assignment.
 func (x *session) begin(f facts) {
 	v := f.subtask
 	switch {

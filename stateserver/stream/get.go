@@ -31,8 +31,8 @@ type getQueue struct {
 type getCall struct {
 	get  *holdfastv1.Get
 	size int64
-	// atLeast is the log index that this node must have applied first. It covers the token and everything acknowledged on the
-	// stream, so the local state then includes all that the client relies on.
+	// atLeast is the log index that this node must apply before it answers the Get. The index covers the attempt's token and
+	// everything acknowledged on the stream, so the local state then includes all that the client relies on.
 	atLeast uint64
 	// `after`, if set, is a frame that must also be applied first.
 	after *proposedFrame

@@ -137,7 +137,8 @@ func (x *hostState) getFailed(h held, g *holdfastv1.Get, err error) {
 	x.failAttempt(h, holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, x.state.Failed(err))
 }
 
-// lastSeq returns the sequence number of Finished. The log has no sequence numbers for state on a host.
+// lastSeq returns the sequence number of Finished. It uses the stream's own count, because the log records no sequence numbers for
+// state on a host.
 func (x *hostState) lastSeq(coordinator.SubtaskView) uint64 { return x.hold.nextSeq - 1 }
 
 func (x *hostState) decided(v coordinator.SubtaskView) { x.state.Decided(v) }

@@ -11,11 +11,12 @@ import (
 
 // inputEnd says what the windows and joins of a chain do at the end of the input (rule U8).
 type inputEnd struct {
-	// `closes` is set if the windows and joins discard all their content, because a consumer could not withdraw a result.
+	// `closes` is set if the windows and joins discard all their content at the end of the input. They do so if a consumer of their
+	// results could not withdraw a result later.
 	closes bool
 	// `keeps` is set if the job keeps some windows or joins for a later run.
 	keeps bool
-	// `closed` lists the windows that an earlier run has closed, until a record reopens one.
+	// `closed` lists the windows that an earlier run has closed. An entry is removed once a record arrives for one of its windows.
 	closed []*holdfastv1.ClosedWindows
 }
 
@@ -59,7 +60,7 @@ func (t *heldTime) putLastTimes(positions []*holdfastv1.Position) {
 type cutAtEnd struct {
 	// `through` is the latest time for which windows and joins have fired.
 	through int64
-	// `data` is the data time from which a later run continues, or watermark.End if nothing was kept.
+	// `data` is the data time from which a later run continues, or watermark.End if no windows or joins were kept for a later run.
 	data int64
 }
 
@@ -72,8 +73,9 @@ func (t *heldTime) endAtCut(f *holdfastv1.BarrierPassed) *cutAtEnd {
 	return &cutAtEnd{through: min(*f.EndedThroughMs, watermark.End-1), data: t.told.DataTime()}
 }
 
-// putInto adds the end-of-input times to the times of a checkpoint. Kept windows have fired and have no event timers left, so the
-// next run must treat them as closed. The watermark is therefore stored as if the clock had moved the watermark past those windows.
+// putInto adds the end-of-input times to the times of a checkpoint. Windows that are kept for a later run have already fired and
+// have no event timers left, so that run must treat them as closed. The stored watermark is therefore moved past those windows, as
+// if the clock had advanced it.
 func (e *cutAtEnd) putInto(times *holdfastv1.SubtaskCheckpointTimes) {
 	if e == nil {
 		return

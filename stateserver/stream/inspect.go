@@ -48,7 +48,7 @@ func (x *session) onProbed(p *holdfastv1.SourceProgress) {
 	x.hold.probed = probed{inspect.BoundFunctions(p.Functions, chain), metrics, truncated || p.MetricsTruncated}
 }
 
-// metricsNotice returns a notice if any metrics are missing. The caller holds mu.
+// metricsNotice returns a notice if the client has more metrics than it can report. The caller holds mu.
 func (x *session) metricsNotice() []*holdfastv1.OperatorTotals {
 	if !x.hold.probed.truncated {
 		return nil
@@ -88,8 +88,8 @@ func (p *peek) offer(s *holdfastv1.RecordSample) {
 	}
 }
 
-// Inspect returns what the programs of a job have reported to this host. A peek that waits gets emitted records. Any other peek
-// gets the late and failed records.
+// Inspect returns what the programs of a job have reported to this host. For a peek request with a wait time, it returns samples of
+// emitted records. For one without, it returns the recent late and failed records.
 func (h *Sessions) Inspect(ctx context.Context, r *internalv1.InspectRequest) *internalv1.InspectResponse {
 	out := &internalv1.InspectResponse{}
 	switch wanted := r.Wanted.(type) {
@@ -160,8 +160,8 @@ func (x *session) runs(name string) bool {
 	return slices.Contains(x.chain(), name) || slices.ContainsFunc(x.hold.probed.functions, func(f *holdfastv1.FunctionTime) bool { return f.Function == name })
 }
 
-// startPeek asks the client for samples. Beyond maxPeeks a caller only shares the samples of the others, so that peeking cannot
-// fill the stream's queue.
+// startPeek registers p and asks the client for samples. If more than maxPeeks callers are waiting, it sends no request, so that
+// peeking cannot fill the stream's queue. p then receives only the samples that the other callers requested.
 func (x *session) startPeek(p *peek, ask *holdfastv1.Peek) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

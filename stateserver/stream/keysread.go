@@ -46,8 +46,8 @@ func (r *keysRead) skip(n int) {
 // pageBytes is the approximate size of a page of a list or map. Pages are large because an unordered table is scanned for each one.
 const pageBytes = 2 << 20
 
-// `from` reads as many values as fit into vals. A client that does not support divided lists and maps gets them whole. For all
-// other clients, `get` reads the keys.
+// `from` reads from st as many values as fit into vals. If `divided` is false, the client does not support lists and maps that are
+// stored by entry, and gets their whole values instead.
 func (r keysRead) from(st *byentry.State, vals *keyedstate.Values, divided bool) error {
 	if len(r.partLengths) > 0 {
 		return r.partsFrom(st, vals)
@@ -111,7 +111,7 @@ func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 // wholeBytes is the largest list or map that can be sent whole, to a client that cannot read it by entry.
 const wholeBytes = 3 << 20
 
-// `divides` reports whether large lists and maps may be kept by entry for this client.
+// `divides` reports whether this client supports large lists and maps that are stored by entry.
 func (x *session) divides() bool {
 	return x.hello.AcceptsDivided && feature.StateByEntry.EnabledAt(x.node.ClusterVersion())
 }

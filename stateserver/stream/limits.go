@@ -114,8 +114,8 @@ func (s shape) checkFlush(f *holdfastv1.Flush, lim *holdfastv1.Limits) (total in
 	return total, nil
 }
 
-// checkOperands refuses operands that are not well-formed lists, maps or columns of keys. Only their type can still be wrong when
-// they reach the log.
+// checkOperands refuses operands that are not well-formed lists, maps or columns of keys. An operand that passes can be refused by
+// the log only for having the wrong type.
 func (s shape) checkOperands(where string, sec *holdfastv1.FlushSection) *holdfastv1.Error {
 	cfg, ok := s.kinds[sec.StateId]
 	if !ok || cfg.Kind == keyedstate.KindValue {

@@ -17,8 +17,8 @@ import (
 
 // The operator state of a chain lives in its process. It only passes through the host: into an ack, and back to the next attempt.
 
-// takeOperatorState validates the operator state in a frame. An error ends the stream; state that is merely too large makes the
-// host decline the checkpoint instead. The caller holds mu.
+// takeOperatorState validates the operator state in a frame. A returned error ends the stream. State that is merely too large is
+// not an error, but makes the host decline the checkpoint. The caller holds mu.
 func (x *session) takeOperatorState(frame string, states []*holdfastv1.OperatorState, declined *holdfastv1.Error) (p hosting.OperatorStatePart, e *holdfastv1.Error) {
 	if declined != nil {
 		return hosting.OperatorStatePart{Declined: failure.Clip(declined)}, nil
@@ -90,8 +90,8 @@ func inlineHandles(p hosting.OperatorStatePart) []*holdfastv1.StateHandle {
 	return []*holdfastv1.StateHandle{coordinator.InlineOperatorState(p.Packed)}
 }
 
-// putInFlight adds the subtask's in-flight records to an ack of the memory backend. Those records have all arrived, because
-// PendingView.InFlight sets a limit. The caller holds mu.
+// putInFlight adds the subtask's in-flight records to an ack of the memory backend. It does not block: the limit in
+// PendingView.InFlight ensures that all those records have already arrived. The caller holds mu.
 func (x logState) putInFlight(r *internalv1.Ready) *holdfastv1.Error {
 	wait := x.hold.edges.inFlight(r.CheckpointId)
 	if wait == nil || r.Declined != nil {

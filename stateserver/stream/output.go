@@ -205,15 +205,16 @@ func (x *session) outputFailed(token uint64, e *holdfastv1.Error) {
 }
 
 const (
-	// maxOutputsInFlight is limits.outputs_in_flight of a job whose units may be files.
+	// maxOutputsInFlight is the most unacknowledged output messages that a client may have (limits.outputs_in_flight). It applies
+	// in full to a job whose output units can be written to files.
 	maxOutputsInFlight = 32
 	// outputMessageBytes is the approximate size of the output messages that clients send.
 	outputMessageBytes = 256 << 10
 )
 
-// outputsInFlight returns how many unacknowledged output messages a job's client may have. If units must fit into the log, the
-// messages in flight must still fit once acknowledgements are withheld. If records move between subtasks, the limit is the
-// exchange's limit.
+// outputsInFlight returns how many unacknowledged output messages a job's client may have. If the job's subtasks exchange records,
+// the exchange's limit applies. If output units must be stored in the log, the limit is lowered so that a unit still fits after all
+// messages in flight have been added to it.
 func outputsInFlight(view *coordinator.View, jobID string) uint32 {
 	spec, limit := view.Describe(jobID).GetSpec(), maxOutputsInFlight
 	if coordinator.LargestRegion(spec) > 0 {

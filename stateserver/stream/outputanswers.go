@@ -6,7 +6,8 @@ const (
 	byExchange
 )
 
-// outputAnswers merges the acknowledgements of both destinations, because SinkAck covers everything up to a number.
+// outputAnswers merges the acknowledgements of the two destinations of output: the sinks and the edges. A SinkAck is cumulative, so
+// it may cover only output that both have acknowledged.
 type outputAnswers struct {
 	open    []openOutput // starts at the oldest unacknowledged output
 	through [2]uint64

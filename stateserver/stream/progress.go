@@ -118,7 +118,7 @@ func (h *Sessions) Sources() []Source {
 	return out
 }
 
-// `totals` returns the retained part of the totals that the client reported, plus this host's notices. The caller holds mu.
+// `totals` returns the totals that the client reported plus this host's notices, trimmed to their size limits. The caller holds mu.
 func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	reported = slices.Concat(reported, x.hold.notices)
 	if len(reported) == 0 || !feature.OperatorTotals.EnabledAt(x.node.ClusterVersion()) {

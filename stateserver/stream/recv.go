@@ -138,8 +138,8 @@ func (x *session) onReady(f *holdfastv1.CheckpointReady) {
 	x.hold.state.ready(f, state)
 }
 
-// onEndOfInput tells the leader, with the next report, that the subtask waits for its last checkpoint. Checkpoints that completed
-// before the stream took the attempt do not count.
+// onEndOfInput records that the subtask is waiting for its final checkpoint; the next report tells the leader. A checkpoint that
+// completed before the stream took the attempt cannot serve as the final one.
 func (x *session) onEndOfInput(f *holdfastv1.EndOfInput) {
 	if !x.current(f.FencingToken, "EndOfInput") {
 		return
@@ -204,8 +204,8 @@ func (x *session) onFailed(f *holdfastv1.Failed) {
 	}}})
 }
 
-// failedRecord returns the record on which user code failed, if the client names one. Below cluster version 6, records downstream
-// of an edge are ignored.
+// failedRecord returns the record on which user code failed, if the client names one. Below cluster version 6, it returns nil for a
+// failure downstream of an edge.
 func failedRecord(f *holdfastv1.Failed, version uint32) *holdfastv1.RecordPlace {
 	m := f.Error.GetMetadata()
 	partition, err := strconv.ParseUint(m["partition"], 10, 32)

@@ -56,7 +56,8 @@ func (r *relocation) leaveIfDraining(f facts) {
 	}
 }
 
-// goHome asks a standby that cannot get a subtask here to move to the node that holds the state of a waiting subtask.
+// goHome asks a standby to move to the node that holds the state of a waiting subtask, if the standby cannot get a subtask on this
+// node.
 func (r *relocation) goHome(f facts) {
 	if r.sentHome {
 		return
@@ -73,7 +74,8 @@ func (r *relocation) goHome(f facts) {
 	r.sendAway(to, "the state of the subtask that waits is on another node")
 }
 
-// standsFor is how long a standby waits before it moves to serve a region whose state is on several nodes.
+// standsFor is how long a stream must have been a standby before it is sent to another node, when a region's state is spread over
+// several nodes.
 const standsFor = 200 * time.Millisecond
 
 // hasStood reports whether the stream has been a standby for long enough to leave, and otherwise schedules another check for that

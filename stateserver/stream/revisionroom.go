@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// While data time lags, the states of windows and joins are compared with their limit every roomEvery. Above roomPart of the
-	// limit, data time moves up to the watermark. The rest is room for changes that the client has not flushed yet.
+	// roomEvery is how often the states of windows and joins are compared with their size limit while data time lags. If a state
+	// exceeds the fraction roomPart of its limit, data time moves up to the watermark, which discards closed windows. The rest of
+	// the limit is reserved for changes that the client has not flushed yet.
 	roomEvery = 100 * time.Millisecond
 	roomPart  = 0.6
 )

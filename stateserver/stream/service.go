@@ -40,7 +40,7 @@ const maxUIDs, maxUIDBytes = coordinator.MaxOperators, 128
 // resumePause is how long a resume waits before retrying after it proposed an outdated token.
 const resumePause = 20 * time.Millisecond
 
-// lastWord limits how long an ending stream waits for the client to read its queued messages.
+// lastWord is how long an ending stream waits for the client to read the queued messages before it closes.
 const lastWord = time.Second
 
 var errJobEnded = errors.New("the job ended")
@@ -112,11 +112,11 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	}()
 	go x.recv(stream)
 	go x.gets.serve()
-	// Settle the resume before the leader hears of the stream. Otherwise the stream would look like a standby, and be given a
+	// Finish resuming before the stream is reported to the leader. Otherwise the stream would look like a standby, and be given a
 	// second subtask.
 	x.resume()
-	// Send nothing if the stream ended before its resume was settled; the client learns the outcome on its next stream. Reading the
-	// state now would wrongly report the attempt as ended.
+	// Send nothing if the stream ended before the outcome of its resume was known; the client learns the outcome on its next
+	// stream. Reading the state now would wrongly report the attempt as ended.
 	if x.ctx.Err() == nil {
 		o.sessions.add(x)
 		defer o.sessions.remove(x)
@@ -275,8 +275,8 @@ func (x *session) cause() error {
 	return status.Error(codes.Unavailable, err.Error())
 }
 
-// giveUp records in the log that an attempt has ended because its own worker reports a broken stream, so the subtask need not wait
-// for its host to time out. An error means that the log was not reached; the client will then report the broken stream again.
+// giveUp records in the log that an attempt has ended, after its own worker has reported a broken stream. The subtask then need not
+// wait for its host to time out. An error means that the log was not reached; the client will then report the broken stream again.
 func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfastv1.Error {
 	if v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING {
 		return nil
@@ -323,7 +323,7 @@ func (x *session) resume() {
 			return
 		}
 		if v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
-			// Nothing is left to hold; the answer acknowledges Finished.
+			// The subtask has finished, so the stream takes no attempt. The answer acknowledges Finished.
 			x.push(resumeMessage(v))
 			return
 		}

@@ -79,7 +79,7 @@ type session struct {
 	// `sought` maps unanswered seek requests to the channels that wait for their answers.
 	sought      map[uint64]chan<- *holdfastv1.SplitsFound
 	soughtCount uint64
-	// `resuming` is the attempt that Hello.resume named. It is set until the resume is settled.
+	// `resuming` is the attempt that Hello.resume named. It is reset once the resume has succeeded or failed.
 	resuming uint64
 	peeks    []*peek
 	// lastIndex is the index of the subtask that the stream held most recently. Samples from that subtask may still arrive after
@@ -255,8 +255,7 @@ func (x *session) current(token uint64, frame string) bool {
 	return false
 }
 
-// unknownToken says what is wrong with a token that is not remembered. The caller
-// holds mu.
+// unknownToken returns an explanation for a fencing token that is not in `x.tokens`. The caller holds mu.
 func (x *session) unknownToken(token uint64) string {
 	if len(x.tokens) == tokensKept && token < x.tokens[0] {
 		return fmt.Sprintf("a stream remembers only its %d newest fencing tokens, and this frame's token is older", tokensKept)

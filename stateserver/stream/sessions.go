@@ -14,7 +14,8 @@ import (
 // exitedKept is how long a host keeps reporting that a process has exited or has closed its stream.
 const exitedKept = time.Minute
 
-// maxExited limits how many exited processes are reported. The exit of any further process is detected through its streams.
+// maxExited limits how many exited processes a host reports to the leader. Beyond the limit, an exit is detected only when the
+// process's streams end.
 const maxExited = 1024
 
 // Sessions tracks the operator streams of this host.
@@ -222,7 +223,7 @@ func recent(since map[string]time.Time) (ids []string) {
 	return ids
 }
 
-// Drain asks every current and future stream to go to another node. If closing a stream would lose its attempt, the stream is asked
+// Drain asks every current and future stream to go to another node. If closing a stream would end its attempt, the stream is asked
 // only after the leader has ended that attempt at a checkpoint.
 func (h *Sessions) Drain() { h.drain(atCheckpoint) }
 
@@ -249,10 +250,11 @@ func (h *Sessions) drain(when draining) {
 	h.Notify()
 }
 
-// latelyKept is how long a stream that has left still belongs to an agent.
+// latelyKept is how long [Sessions.Lately] still lists a slot after the slot's stream has left this host.
 const latelyKept = 10 * time.Minute
 
-// `saw` records a slot for [Sessions.Lately], however short-lived the slot's stream is. Only agents ask for that list.
+// `saw` adds a slot to the list that [Sessions.Lately] returns, so that even a short-lived stream is listed. Only agents use that
+// list.
 func (h *Sessions) saw(instance string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -57,9 +57,10 @@ func (t *heldTime) followSink(f facts) {
 	t.tell()
 }
 
-// cutMark returns the watermark that had been passed on at a cut with the given time, or nil if it is not needed. A source that
-// follows a sink needs that watermark, and so does a chain that is split while timers are due. The mark is idle only if it has been
-// idle since the previous cut; otherwise a writer with occasional records would never advance time.
+// cutMark returns the newest watermark that the client had passed on at a cut, or nil if it is not needed. `at` is the event time
+// of the cut. The watermark is needed by a source that follows a sink, and by a chain that is later split while timers are due. The
+// result is marked idle only if the input has been idle ever since the previous cut; otherwise a writer with occasional records
+// would never advance time.
 func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {
 	if t == nil {
 		return nil

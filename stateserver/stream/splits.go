@@ -31,8 +31,8 @@ func (f *facts) setKnown(uid string, splits []*holdfastv1.Split) {
 	f.knownSplits[uid] = splits
 }
 
-// tellSplits sends the client the splits that the client does not know yet. An earlier cut has no positions for them, which is
-// correct: a split without a position is read from its recorded start. The caller holds mu.
+// tellSplits sends the client the splits that the client does not know yet. A cut that precedes the message has no positions for
+// the new splits. That is safe, because a split without a position is read from its recorded start. The caller holds mu.
 func (x *session) tellSplits(f facts) {
 	h := &x.hold
 	if f.subtask.Token != h.token {

@@ -73,7 +73,7 @@ func (x *logState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorSt
 func (x *logState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePart) {
 	if h := &x.hold; len(h.unfinished) > 0 {
 		var notices []*holdfastv1.OperatorTotals
-		_ = x.readLog(h.subtask, f.FencingToken, func(st keyed.Subtask, _ *keyedstate.SpaceConfig) error { // the log refuses an attempt that is gone
+		_ = x.readLog(h.subtask, f.FencingToken, func(st keyed.Subtask, _ *keyedstate.SpaceConfig) error { // ignore the error: if the attempt is gone, the log refuses the frame too
 			notices = countUnfinished(h.unfinished, st, h.index)
 			return nil
 		})
@@ -125,7 +125,7 @@ func (x *logState) get(g *holdfastv1.Get) {
 	x.gets.bytes.Add(size)
 	var after *proposedFrame
 	if slices.ContainsFunc(g.Sections, func(sec *holdfastv1.KeySection) bool { return sec.Due != nil }) {
-		after = x.newest // the client has no working copy of its timers, so the read must see its unacknowledged flushes
+		after = x.newest // the client keeps no copy of its timers, so the read must also see the flushes that are not acknowledged yet
 	}
 	subtask, divides := x.hold.subtask, x.divides()
 	log := func(read func(st keyed.Subtask, cfg *keyedstate.SpaceConfig) error) error {

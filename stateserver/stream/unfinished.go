@@ -39,7 +39,7 @@ func unfinishedStates(states []coordinator.SubtaskState) (out []unfinished) {
 		switch {
 		case (w.GetCount() > 0 || w.GetProcessingTime()) && strings.HasPrefix(s.Name, "windows-"):
 			out = append(out, unfinished{s.ID, s.OperatorUID, openWindows})
-		case s.Definition == nil && s.Name == "$processing-time" && !slices.ContainsFunc(states, isBuiltIn): // final() has no definition
+		case s.Definition == nil && s.Name == "$processing-time" && !slices.ContainsFunc(states, isBuiltIn): // final() is built in, although its state has no Definition
 			out = append(out, unfinished{s.ID, s.OperatorUID, pendingTimers})
 		}
 	}
@@ -57,7 +57,8 @@ func countUnfinished(states []unfinished, st scanner, subtask uint32) (notices [
 	return notices
 }
 
-// countEntries counts the entries of a state. It stops at the first error, and leaves reporting to the code that writes the state.
+// countEntries counts the entries of a state. It stops silently at the first error, which the code that writes the state will
+// report.
 func countEntries(st scanner, state uint32) (n int) {
 	const pageEntries = 4096
 	var after keyedstate.Cursor

@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// lookEvery is how often the leader polls for decided checkpoints. A job remembers its last ten checkpoints.
+// lookEvery is how often the leader polls for decided checkpoints. A job remembers only its last ten checkpoints, so slower polling
+// could miss some.
 const lookEvery = 100 * time.Millisecond
 
 // Node is the part of a node that a tracer depends on.

@@ -16,7 +16,7 @@ const tracesPath = "/v1/traces"
 // newExporter returns an exporter for a base URL, or for the full URL at which a collector accepts traces.
 func newExporter(endpoint *url.URL) (sdktrace.SpanExporter, error) {
 	to := func(u *url.URL) (sdktrace.SpanExporter, error) {
-		// A failed batch is not retried. The next one is as useful, and the log reports the failure at once.
+		// A failed batch is not retried. The next batch is just as useful, and without retries the failure is logged at once.
 		return otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(u.String()), otlptracehttp.WithRetry(otlptracehttp.RetryConfig{}))
 	}
 	below := *endpoint

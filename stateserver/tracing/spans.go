@@ -43,8 +43,8 @@ type interval struct {
 	this, before *holdfastv1.Checkpoint
 }
 
-// `began` returns the earliest time at which a subtask's first record could have arrived, and the acknowledgement of that cut, if
-// any.
+// `began` returns the earliest time at which the subtask's first record of the interval could have arrived. It also returns the
+// subtask's acknowledgement of the previous checkpoint, or nil.
 func (i interval) began(earlierAcks map[uint64]*holdfastv1.SubtaskAck, subtask uint64) (time.Time, *holdfastv1.SubtaskAck) {
 	if was := earlierAcks[subtask]; was != nil {
 		_, cut := barrierAndCut(i.before, was)

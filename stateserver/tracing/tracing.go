@@ -81,7 +81,7 @@ type loggedExporter struct {
 	failing bool
 }
 
-// ExportSpans implements [sdktrace.SpanExporter]. The library would print each error to stderr.
+// ExportSpans implements [sdktrace.SpanExporter]. It logs errors itself, because the library would print each one to stderr.
 func (e *loggedExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
 	err := e.SpanExporter.ExportSpans(ctx, spans)
 	switch {

@@ -88,7 +88,8 @@ type Entry struct {
 	Subtask *uint32 `json:"subtask,omitempty"`
 	Place   *uint64 `json:"place,omitempty"`
 	Key     any     `json:"key,omitempty"`
-	// KeyHex is set if the key cannot be decoded, or is not printable text. Scripts for earlier releases read numbers from it.
+	// KeyHex holds the raw key if the key cannot be decoded or is not printable text. Scripts written for earlier releases also
+	// read numeric keys from this field.
 	KeyHex Hex `json:"key_hex,omitempty"`
 	// Value holds a result of [DecodeState], or a [Rows]. It holds a [Hex] if the value cannot be decoded.
 	Value any `json:"value,omitempty"`
@@ -174,7 +175,7 @@ func (d *Decoder) Key(raw []byte) Entry {
 	return Entry{Key: key}
 }
 
-// TypedAs returns the type as which EncodeKey parses its text.
+// TypedAs returns the key type that EncodeKey assumes when it parses a key.
 func (d *Decoder) TypedAs() string {
 	if d.KeyType == Int64 || d.KeyType == Float64 || d.KeyType == Bool {
 		return cmp.Or(d.KeysAs, d.KeyType)

@@ -90,7 +90,8 @@ func (d *Decoder) split(typ string, f form, raw []byte) (stored []window.Stored,
 	return stored, nil
 }
 
-// `bounds` returns the fields that say what an accumulator covers. Sliding windows share slices, which only the program can merge.
+// `bounds` returns the fields that show the range of an accumulator. For sliding windows that share accumulators, it shows the
+// range of the shared slice, because only the program can merge slices into windows.
 func (d *Decoder) bounds(f form, w window.Window) Map {
 	switch defined := d.Operator.Definition.Windows; {
 	case defined.Count > 0:

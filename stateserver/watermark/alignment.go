@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Alignment must never stop a job. Members therefore ignore reports that are older than `believed`. They also ignore a source that
-// was not paused but whose time has not advanced for the duration `stalled`. That source's broker may be down, or its output may be
-// waiting for the members that wait for it.
+// `believed` and `stalled` are timeouts that keep alignment from stopping a job. Members ignore a report that is older than
+// `believed`. They also ignore an unpaused source whose time has not advanced for the duration `stalled`. Such a source's broker
+// may be down, or its output may be blocked by the very members that wait for it.
 const believed, stalled = 3 * time.Second, 10 * time.Second
 
 // Member is a source subtask of an alignment group.

@@ -7,8 +7,8 @@ import "time"
 type dataTime struct {
 	at         int64
 	maxIdleLag time.Duration
-	// `busy` is a clock that runs only while inputs deliver records, so that a pause of all inputs does not count as silence of any
-	// one input. `heard` holds that clock's reading at each input's last delivery.
+	// `busy` is a clock that runs only while some input delivers records, so that no input counts as silent while all inputs are
+	// paused. `heard` holds that clock's reading at each input's last delivery.
 	busy  time.Duration
 	heard []time.Duration
 	last  time.Time

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// `follower` holds the state of a source that reads what a sink of the same job writes. The source reaches a time of the sink once
-// it has read everything that the sink had written by then.
+// `follower` holds the state of a source that reads the output of a sink of the same job. The source advances to one of the sink's
+// event times once it has read everything that the sink had written by that time.
 type follower struct {
 	// `written` is the minimum time over the sink's subtasks. It is nil until they have reported.
 	written *Least
@@ -15,7 +15,8 @@ type follower struct {
 	ahead []Mark
 }
 
-// mostAheadMarks limits the length of follower.ahead for a source that lags by very many checkpoints.
+// mostAheadMarks limits the length of follower.ahead, for a source that lags by very many checkpoints. At the limit, a new mark
+// replaces the last one.
 const mostAheadMarks = 4096
 
 // Follow makes the source take its time from a sink, and ignore the timestamps of records.

@@ -6,25 +6,26 @@ import (
 
 // Strategy says how watermarks are derived from the records of a source.
 type Strategy struct {
-	// Delay is how much older a record may be than an earlier one.
+	// Delay is the maximum out-of-orderness: how far a record's timestamp may be behind that of a preceding record.
 	Delay time.Duration
-	// A split that has been at its end for Idle no longer holds back the watermark. After a split has been at its end for Quiet,
-	// time advances with the clock. A Quiet of 0 means never.
+	// Idle is how long a split must be fully read before it stops holding back the watermark. Quiet is how long a split must be
+	// fully read before its time advances with the clock; 0 means never.
 	Idle, Quiet time.Duration
 	// Settle is how long all splits must be at their ends before time advances to the newest split's time; 0 means never.
 	Settle time.Duration
 	// MaxIdleLag is how long a silent split holds back data time while others deliver. If 0, data time equals the watermark.
 	MaxIdleLag time.Duration
-	// Strict makes timestamps count even if they are ahead of the clock.
+	// Strict lets timestamps advance time even if they are ahead of the clock.
 	Strict bool
-	// Loads is set for a table. Time does not advance until the client has reported its splits.
+	// Loads is set if the source reads a table. Time then does not advance until the client has reported its splits.
 	Loads bool
 	// Lists is set for a source that finds its input by listing files, and Interval is the time between two listings.
 	Lists    bool
 	Interval time.Duration
 }
 
-// mostAhead is how far a timestamp may be ahead of the clock and still move time.
+// mostAhead is how far a timestamp may be ahead of the clock and still advance time. Later timestamps are ignored, unless time is
+// strict.
 const mostAhead = 24 * time.Hour
 
 // `pace` is how often time is recomputed while it advances with the clock.
@@ -80,7 +81,7 @@ func (s *Source) Restore(newest int64, now time.Time) {
 	}
 	x := &s.splits[len(s.splits)-1]
 	x.read = newest
-	if !s.strategy.Lists { // otherwise the snapshot may be from the middle of a listing
+	if !s.strategy.Lists { // with listings, the snapshot may have been taken in the middle of one
 		x.newest, x.shown = newest, None+1
 	}
 }
@@ -142,8 +143,8 @@ func (s *Source) idle(now time.Time) bool {
 	return true
 }
 
-// `waits` returns how much longer time is held after an idle period. New records may have arrived in all splits, here and in other
-// subtasks, and the split that is read first must not make the others' records late.
+// `waits` returns how much longer the watermark is frozen after an idle period ends. New records may have arrived in all splits,
+// here and in other subtasks. Without the pause, the split that is read first would make the other splits' records late.
 func (s *Source) waits(now time.Time) time.Duration {
 	if s.strategy.Strict && s.strategy.Lists { // vacant splits wake up even if the idle timeout is infinite
 		return 0

@@ -21,7 +21,8 @@ type Mark struct {
 	Idle bool
 	// Settled is set once the input has been idle for a minute.
 	Settled bool
-	// Vacant is set for an idle input that has nothing from which it could read, and so does not hold back data time either.
+	// Vacant is set for an idle input that has no splits or other source of records. Such an input does not hold back data time
+	// either.
 	Vacant bool
 	// Loading is set while a table has not been read yet. It keeps time from advancing.
 	Loading bool
@@ -93,7 +94,7 @@ type Role uint8
 const (
 	// Stream is an input that both advances and holds back time.
 	Stream Role = iota
-	// VersionedTable is the table of an as-of join. It holds back time until all inputs have settled.
+	// VersionedTable is the table of an as-of join. It holds back time until all inputs have been idle long enough to be Settled.
 	VersionedTable
 	// PlainTable is the table of a plain table join. Once it is read, it neither advances nor holds back time.
 	PlainTable
@@ -110,8 +111,8 @@ type Input struct {
 
 // Least is the minimum event time over several inputs. It never decreases.
 //
-// Idle inputs are ignored while any input is active. When all are idle, time continues from its current value, by as much as the
-// slowest of them advances. Once all have settled, each source is represented by its newest input.
+// Idle inputs are ignored while any input is active. When all inputs are idle, time advances from its current value by as much as
+// the slowest input advances. Once all inputs are Settled, only the newest input of each source counts.
 type Least struct {
 	now    Mark
 	inputs []Mark
@@ -135,7 +136,8 @@ func NewLeast(from int64, inputs int) *Least {
 	return l
 }
 
-// KeepDataTime makes data time follow the records, beginning at the given time. A silent input holds back data time for maxIdleLag.
+// KeepDataTime starts tracking data time separately from the watermark, beginning at the time `from`. A silent input holds back
+// data time for maxIdleLag.
 func (l *Least) KeepDataTime(from int64, maxIdleLag time.Duration) {
 	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs))}
 }
@@ -319,8 +321,8 @@ func (l *Least) goOn() {
 	l.raise(plus(l.stood, on))
 }
 
-// Raise moves the watermark and data time forward to the given mark, unless they are already past it. Strict time can start with
-// data time behind the watermark, if an earlier version of the job had default time. Data time then catches up with the records.
+// Raise moves the watermark and data time forward to the given mark, unless they are already past it. A job that has switched from
+// default time to strict time may start with data time behind the watermark. Data time then catches up with the records.
 func (l *Least) Raise(to Mark) {
 	if l.data == nil && to.lags {
 		l.KeepDataTime(l.now.Time, 0)

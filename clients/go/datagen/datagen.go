@@ -181,7 +181,7 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 	return dst
 }
 
-// CommitForDisplay implements source.Reader. It does nothing, because there is nowhere to show positions.
+// CommitForDisplay implements source.Reader. It does nothing, because this source has no external system to report positions to.
 func (r *reader) CommitForDisplay([]source.Position) {}
 
 // Close implements source.Reader.

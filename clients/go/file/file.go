@@ -113,8 +113,8 @@ func (r *reader) Poll(_ context.Context, b *source.Batch, max int) error {
 			r.current++
 			continue
 		}
-		// A record's offset is the offset of its last byte. The next position is then the last record's offset plus one, as in
-		// every source.
+		// A record's offset is the offset of its last byte. That way, as in every source, reading continues at the last record's
+		// offset plus one.
 		r.next[r.current] += int64(n)
 		b.Append(source.Entry{
 			Split: r.current, Offset: r.next[r.current] - 1, LeaderEpoch: -1, Value: trim(r.line),
@@ -159,7 +159,7 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 	return dst
 }
 
-// CommitForDisplay implements source.Reader. It does nothing, because there is nowhere to show positions.
+// CommitForDisplay implements source.Reader. It does nothing, because this source has no external system to report positions to.
 func (r *reader) CommitForDisplay([]source.Position) {}
 
 // Close implements source.Reader.

@@ -33,8 +33,8 @@ func (s *Sink) WithRollover(after time.Duration) *Sink {
 	return s.With("sink.rolling-policy.rollover-interval", millis(after))
 }
 
-// WithFileSize sets the amount of output, in bytes, at which files are written without waiting for the rollover. The default is 128
-// MiB.
+// WithFileSize sets the number of pending bytes at which the sink writes files without waiting for the rollover time. The default
+// is 128 MiB.
 func (s *Sink) WithFileSize(bytes int64) *Sink {
 	return s.With("sink.rolling-policy.file-size", strconv.FormatInt(bytes, 10))
 }

@@ -42,7 +42,8 @@ func (f Format) With(property, value string) Format {
 // WithColumns declares the columns in the notation of Flink SQL: "id BIGINT NOT NULL, amount DECIMAL(12,2)".
 func (f Format) WithColumns(columns string) Format { return f.With("columns", columns) }
 
-// WithTimeZone sets the zone of times without an offset, by its IANA name. Without a zone, such a time cannot become a time.Time.
+// WithTimeZone sets the time zone, by its IANA name, for times that have no UTC offset. Without a zone, such times cannot be
+// converted to time.Time.
 func (f Format) WithTimeZone(name string) Format { return f.With("time-zone", name) }
 
 // WithLogin sets the credentials for a Schema Registry. The password is a reference to a secret stored on the nodes:

@@ -24,12 +24,15 @@ type node struct {
 	token       uint64
 	inputs      uint64
 	checkpoints uint64
-	// `through` identifies the highest input processed so far. `ready` identifies the newest checkpoint that is ready.
+	// `through` is the sequence number of the last input that the program has processed. `ready` is the id of the newest checkpoint
+	// that the program has reported as ready.
 	through, ready uint64
-	// `reached` is the watermark, and `data` is the data time. `passing` stays set until the program has forwarded both.
+	// `reached` is the watermark. `data` is the data time: the event time that records alone have reached. `passing` is set while
+	// the node waits for the program to forward both times.
 	reached, data int64
 	passing       bool
-	// `loading` is set while the join tables are considered not yet fully read.
+	// `loading` is set until the join tables count as fully read. While it is set, the node sends no watermark when an attempt
+	// starts.
 	loading        bool
 	operatorStates []*holdfastv1.OperatorState
 }
@@ -117,7 +120,7 @@ func (n *node) settle() {
 	}
 	event := n.reached
 	if n.spec.GetStrictTime() {
-		event = math.MinInt64 // timers for a past time wait for the next watermark
+		event = math.MinInt64 // timers set for a time that has passed do not fire until the next watermark
 	}
 	for n.checkpoint(); n.state.due(event, max(n.data, math.MinInt64+1), n.test.clock.Now()); n.checkpoint() {
 	}

@@ -14,14 +14,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// state holds the program's state as nodes would store it. Lists and maps are never divided.
+// state holds the program's state as nodes would store it. Unlike a node, it never splits large lists and maps into parts.
 type state struct {
 	ids         []*holdfastv1.StateId
 	descriptors map[uint32]*holdfastv1.StateDescriptor
 	values      map[uint32]map[string][]byte
 	// timers maps the id of each timer state to its time domain.
 	timers map[uint32]holdfast.TimeDomain
-	// lags holds, for each state of data-time timers, how far its operator's data time trails the test's data time.
+	// lags maps the id of each data-time timer state to the amount by which its operator's data time trails the test's data time.
 	lags map[uint32]int64
 }
 
@@ -53,8 +53,8 @@ func newState(spec *holdfastv1.JobSpec) *state {
 	return s
 }
 
-// lagOf returns how far an operator's data time trails the test's. The operator of Final has no definition from which to compute
-// the lag, so the test does not wait for its timers. Those timers all fire when the watermark advances.
+// lagOf returns how far an operator's data time trails the test's. The lag of a Final operator cannot be computed from the job's
+// specification, so the test does not wait for that operator's timers. Those timers all fire when the watermark advances.
 func lagOf(o *holdfastv1.Operator) int64 {
 	if o.GetDefinition() == nil {
 		return math.MaxInt64

@@ -11,8 +11,8 @@
 // The program runs as it does in a job, with the client's real state, limits and timers, against a node inside the test's process.
 // Each call on the test returns only after it has taken full effect.
 //
-// For a table join, rows that are sent before the first watermark and before the test first checks any output form the initial
-// table. Values wait until these rows have been read.
+// For a table join, the initial table consists of the rows that the test sends before it first advances the watermark or checks any
+// output. The values to be joined wait until these rows have been read.
 package holdfasttest
 
 import (
@@ -47,7 +47,7 @@ type Test struct {
 	node   *node
 	clock  clock.Clock
 	values *values
-	// probe belongs to the current attempt.
+	// `probe` collects the metrics of the current attempt.
 	probe atomic.Pointer[probe.Attempt]
 	// `all` carries the values of all inputs, in the order in which they were sent.
 	all    *holdfast.DataStream[any]
@@ -120,8 +120,8 @@ func (test *Test) Watermark(time int64) {
 	test.start().watermark(time, time)
 }
 
-// Quiet advances the watermark as a cluster's clock does when no records arrive. Windows close as with [Test.Watermark], but
-// values that still arrive for them cause revisions, until Watermark is called with a later time.
+// Quiet advances the watermark as a cluster's clock does when no records arrive. Windows close as with [Test.Watermark], but a
+// value that arrives later for such a window revises its result. Revisions stop once Watermark is called with a later time.
 func (test *Test) Quiet(time int64) {
 	test.t.Helper()
 	n := test.start()

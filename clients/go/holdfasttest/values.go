@@ -42,7 +42,8 @@ func (v *values) Deserialize(b []byte) (any, error) {
 	return value, nil
 }
 
-// `nowhere` is the placeholder source in the job's graph. It is never read, because the test sends the values.
+// `nowhere` is the placeholder source in the job's graph. It is never read, because the test sends values to the operators
+// directly.
 type nowhere struct{}
 
 func (nowhere) Spec() (source.Spec, error) { return source.Spec{Connector: "holdfasttest"}, nil }

@@ -16,19 +16,20 @@ import (
 const (
 	// batchRoom is the maximum overhead of a batch with one record, in addition to the record's key, value and headers.
 	batchRoom = 100
-	// askTimeout limits the request for a topic's maximum message size. Nothing is written to the topic meanwhile.
+	// askTimeout is the timeout of a request for a topic's settings, such as its maximum message size. Writes to the topic wait for
+	// the maximum size.
 	askTimeout = 5 * time.Second
 )
 
-// batchSizes limits the size in bytes of the batches for each topic. A topic with an unusually low limit would otherwise reject a
-// batch of ordinary records, and franz-go does not split a rejected batch. So the sink asks for the topic's limit. If that request
-// is not permitted, the next attempt after a rejection uses smaller batches.
+// batchSizes chooses the maximum batch size, in bytes, for each topic. A topic with an unusually low size limit can reject a batch
+// of ordinary records, and franz-go does not split a rejected batch. The sink therefore asks the brokers for the topic's limit. If
+// that request is not permitted and a batch is rejected, the next attempt uses smaller batches.
 type batchSizes struct {
 	learned *learnedSizes
 	usual   int32
 	asked   *kgo.Client // that asks topics
-	// compressed is set if batches are compressed. A topic's limit then applies to the compressed size, but a batch's limit to the
-	// uncompressed size.
+	// compressed is set if batches are compressed. Brokers then compare the topic's limit with the compressed size, whereas
+	// franz-go compares its batch limit with the uncompressed size.
 	compressed bool
 
 	mu     sync.Mutex
@@ -102,7 +103,8 @@ func (b *batchSizes) setting(topic, name string) string {
 	return ""
 }
 
-// misdated returns an error that names the timestamp that a topic has rejected, and the setting that forbids it.
+// misdated builds the error for a record whose timestamp the topic has rejected. The error names the timestamp and the topic
+// setting that forbids it.
 func (b *batchSizes) misdated(r *kgo.Record, at time.Time, err error) error {
 	name := "message.timestamp.before.max.ms"
 	if at.After(time.Now()) {
@@ -149,7 +151,7 @@ func (b *batchSizes) refused(r *kgo.Record, err error) error {
 // leastBatch is the smallest batch size limit that franz-go accepts.
 const leastBatch = 512
 
-// `most` is the maximum size of a record.
+// `most` caps a record's computed size, so that the size fits in an int32.
 const most = 1 << 30
 
 func recordBytes(r *kgo.Record) int {

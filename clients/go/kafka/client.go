@@ -20,13 +20,13 @@ const (
 	commitTimeout = 30 * time.Second
 	retryEvery    = 250 * time.Millisecond
 	logEvery      = 10 * time.Second
-	// missingFor is how long a topic may be unknown before it counts as missing. A new topic takes a moment to reach every broker,
-	// and longer if the brokers are busy.
+	// missingFor is how long brokers may report a topic as unknown before the source treats it as missing. News of a new topic
+	// takes a moment to reach every broker, and longer if the brokers are busy.
 	missingFor = 5 * time.Second
-	// loginRefusedFor is how long a login may be rejected before the failure is final. When secrets are rotated, the brokers learn
-	// of the change at different times.
+	// loginRefusedFor is how long the client retries a rejected login before it gives up. When secrets are rotated, the brokers
+	// learn of the change at different times.
 	loginRefusedFor = 10 * time.Second
-	// batchBytes is the approximate size limit of one poll.
+	// batchBytes is the number of bytes after which a poll stops adding records.
 	batchBytes = 16 << 20
 )
 
@@ -35,8 +35,8 @@ type client struct {
 	source  *Source
 	cluster cluster
 	log     *slog.Logger
-	// saidAt is when the current wait was last logged, or zero if the client is not waiting. failedAt is when a request last
-	// failed.
+	// saidAt is when the client last logged that it is waiting for a broker, or zero if it is not waiting. failedAt is when a
+	// request last failed.
 	saidAt, failedAt time.Time
 	// `limit` is the timeout of the next request, and `longest` is the maximum timeout.
 	limit, longest   time.Duration
@@ -45,7 +45,7 @@ type client struct {
 	withoutGroup bool
 }
 
-// trouble tracks a problem that may be temporary.
+// `trouble` records when a possibly temporary problem began.
 type trouble struct{ since time.Time }
 
 // `lasts` records that the problem has occurred, and reports whether it has lasted for the given duration.
@@ -113,7 +113,7 @@ func (c *client) waiting(err error) {
 		"bootstrap.servers", c.source.properties["bootstrap.servers"], "error", err)
 }
 
-// `answered` logs the end of a wait whose start was logged.
+// `answered` logs that the brokers answer again, if the client had logged that it was waiting for them.
 func (c *client) answered() {
 	c.missing, c.refused = trouble{}, trouble{}
 	if c.saidAt.IsZero() {

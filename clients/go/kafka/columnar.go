@@ -123,8 +123,8 @@ func (k *columnar) offsets(ctx context.Context, splits []source.Split, at int64)
 	return found, nil
 }
 
-// neverSent reports whether the client itself rejected a request because the brokers do not support it. Neither a broker nor the
-// network has caused such an error.
+// neverSent reports whether the client itself rejected a request because the brokers do not support it. Such a request never
+// reached the network.
 func neverSent(err error) bool {
 	var code *kerr.Error
 	var network net.Error
@@ -213,8 +213,8 @@ func (k *columnar) committed(ctx context.Context, splits []source.Split) (map[To
 	return found, nil
 }
 
-// wake implements cluster. It joins and leaves the group, which makes the coordinator write. `wake` must not disturb existing
-// members, whose own writes have the same effect.
+// wake implements cluster. It joins and leaves the group, which makes the coordinator write a record. If the group has members,
+// `wake` does nothing: it must not disturb them, and they make the coordinator write anyway.
 func (k *columnar) wake(ctx context.Context, topics []string) error {
 	groups, err := kadm.NewClient(k.kafka).DescribeGroups(ctx, k.group)
 	if err != nil || len(groups[k.group].Members) > 0 {

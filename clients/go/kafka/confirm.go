@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// confirmEvery is how often the ids of topics without new records are checked.
+// confirmEvery is how often a reader checks that a topic without new records still has the same id, and so has not been recreated.
 const confirmEvery = 3 * time.Second
 
-// confirmed records how far an input has read the topics of its splits. If a topic is deleted and created again, librdkafka
-// continues at the same offset. The topic ids are therefore checked after each read, before the records or their positions are
-// passed on. Otherwise a checkpoint would attribute the new topic's offsets to the old topic.
+// `confirmed` holds the positions up to which the records are known to come from the original topics. If a topic is deleted and
+// created again, librdkafka continues at the same offset. The topic ids are therefore checked after each read, before the records
+// or their positions are passed on. Otherwise a checkpoint would attribute the new topic's offsets to the old topic.
 type confirmed struct {
 	positions []source.Position
 	at        time.Time

@@ -94,7 +94,7 @@ func (s *Source) connect(log *slog.Logger) (cluster, error) {
 		func() (cluster, error) { return newReadByLibrdkafka(s, log) })
 }
 
-// readByLibrdkafka is a cluster whose records librdkafka reads. The columnar engine sends all other requests.
+// readByLibrdkafka implements `cluster` by reading records with librdkafka and sending all other requests with the columnar engine.
 type readByLibrdkafka struct {
 	cluster
 	reader engine.Reader // nil once `read` has returned it to the caller

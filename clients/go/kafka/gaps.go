@@ -10,12 +10,12 @@ import (
 // partitionLog describes the current state of a partition.
 type partitionLog struct {
 	origin source.Origin
-	// `there` is set if the partition exists in the topic. Otherwise, `origin` is the only valid field.
+	// `there` is set if the partition exists in the topic. If it is not set, `origin` is the only other valid field.
 	there bool
 	first place
 	// `end` is the high watermark rather than the last stable offset, because a position after an open transaction is valid.
 	end place
-	// epochEnd is the offset at which the leader epoch before a position ends, or -1 if that is unknown.
+	// epochEnd is the offset at which the leader epoch of the last record read ends, or -1 if that offset is unknown.
 	epochEnd int64
 }
 
@@ -64,7 +64,7 @@ func (l *partitionLog) gap(sp source.Split) (kind source.Gap, first int64) {
 	return noGap, 0
 }
 
-// `known` returns the origin of the log's offsets. Fields that are currently unknown keep their earlier values.
+// `known` returns the log's origin, taking any fields that are currently unknown from `was`.
 func (l *partitionLog) known(was source.Origin) source.Origin {
 	now := l.origin
 	if now.TopicID == (source.Origin{}).TopicID {
@@ -143,8 +143,8 @@ func namesOf(splits []source.Split) (names []string) {
 	return slices.Compact(names)
 }
 
-// gapsOf returns the gaps of the resolved splits. It skips splits that have reached their stop offset, because nothing more is read
-// from them.
+// gapsOf returns the gaps of the splits that have a start offset. It skips splits that have reached their stop offset, because
+// nothing more is read from them.
 func gapsOf(splits []source.Split, logs map[TopicPartition]*partitionLog) (gaps []gap) {
 	for i, sp := range splits {
 		if !sp.Resolved || atStop(sp, sp.StartOffset) {
@@ -166,7 +166,8 @@ func gapError(splits []source.Split, gaps []gap) error {
 	}
 }
 
-// stopsAt reports whether the program explicitly names the offset at which a split ends. The source waits for such an offset.
+// stopsAt reports whether the program explicitly names the offset at which a split ends. If that offset does not exist yet, the
+// source waits for it.
 func (s *Source) stopsAt(sp source.Split) bool {
 	if s.stopping == nil {
 		return false
@@ -175,7 +176,7 @@ func (s *Source) stopsAt(sp source.Split) bool {
 	return named
 }
 
-// mostNamed is the maximum number of partitions for which skipped records are logged.
+// mostNamed is the maximum number of partitions that the log names individually when records are skipped.
 const mostNamed = 20
 
 // `pass` moves each split that has a gap to the offset at which reading can continue. It is called only after a user has accepted

@@ -125,7 +125,7 @@ type notedPositions struct {
 	positions []source.Position
 }
 
-// noteSteps is how many positions are remembered.
+// noteSteps is how many past sets of checkpoint positions readRecords keeps for one retention period.
 const noteSteps = 16
 
 // `note` stores the positions of a completed checkpoint. It returns the positions before which records may be deleted, or nil if
@@ -147,7 +147,7 @@ func isCreated(created [][]byte, id [16]byte) bool {
 	return slices.ContainsFunc(created, func(x []byte) bool { return bytes.Equal(x, id[:]) })
 }
 
-// warnNotCreated tells the user that records pile up in a managed topic.
+// warnNotCreated warns that records pile up in a managed topic. The job deletes records only from topics that it has created.
 func (r *topicReader) warnNotCreated() {
 	warnOnce(r.log, fmt.Sprintf("Holdfast deletes neither the managed topic %s nor its records, because it has no record that this job created the topic. "+
 		"If the name is right, limit the topic's size with retention.ms, and delete the topic when the job is gone", r.source.topic.name))

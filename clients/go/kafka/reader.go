@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// closeWithin is how long Close waits for a commit in flight.
+// closeWithin is how long Close waits for an offset commit that is in flight.
 const closeWithin = 2 * time.Second
 
 // reader reads some partitions.
@@ -25,7 +25,7 @@ type reader struct {
 	mu         sync.Mutex
 	splits     []source.Split
 	comparedAt time.Time
-	confirmed  *confirmed // nil if the input itself never reads another topic with the same name
+	confirmed  *confirmed // detects recreated topics; nil if the input detects them itself
 	commits    chan commit
 	committed  chan struct{}
 }
@@ -169,8 +169,8 @@ func (r *reader) failed(ctx context.Context, err error) error {
 // compareEvery is how often a reader checks for a partition that it expects, but that the topic does not have yet.
 const compareEvery = 5 * time.Second
 
-// `compare` checks whether the partitions are still the ones that the reader started with. If they are, it returns `cause`,
-// wrapped. Otherwise it returns an error that describes the change.
+// `compare` checks whether the partitions are still the ones that the reader started with. If they are, `compare` returns an error
+// that wraps `cause`. Otherwise it returns an error that describes the change.
 func (r *reader) compare(ctx context.Context, cause error) error {
 	now := slices.Clone(r.splits)
 	for i, p := range r.Positions(nil) {

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// prepare resolves the splits that have no start offset, and checks the others against the partitions' logs. For a split with a
-// start offset, a gap is an error unless a user has accepted it. Splits that have reached their stop offset are not checked,
-// because nothing more is read from them.
+// prepare finds a start offset for each split that has none, and checks the other splits against the partitions' logs. For a split
+// that already has a start offset, a gap is an error unless a user has accepted it. Splits that have reached their stop offset are
+// not checked, because nothing more is read from them.
 func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap bool, resolve func(context.Context, []source.Split, map[TopicPartition]*partitionLog) error) error {
 	reads := func(sp source.Split) bool { return !sp.Resolved || !atStop(sp, sp.StartOffset) }
 	logs, err := c.logs(ctx, where(splits, reads))
@@ -130,7 +130,8 @@ func (c *client) startAtFirst(_ context.Context, splits []source.Split, logs map
 	return nil
 }
 
-// reportSkipped explains the lack of output to a user who produced records before starting the job.
+// reportSkipped logs how many existing records the source skips by starting at the end. The message explains the lack of output to
+// a user who produced records before starting the job.
 func (c *client) reportSkipped(records map[string]int64) {
 	for _, topic := range slices.Sorted(maps.Keys(records)) {
 		if n := records[topic]; n > 0 {

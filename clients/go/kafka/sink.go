@@ -55,7 +55,8 @@ func (s *Sink) WithTopics(topics ...string) *Sink {
 // topic returns the default topic, for records that name none.
 func (s *Sink) topic() string { return s.topics[0] }
 
-// shownOfSink lists the properties that tell one job from another and contain no secrets.
+// shownOfSink lists the sink properties that appear in the job's specification. They distinguish one job from another and contain
+// no secrets.
 var shownOfSink = []string{"bootstrap.servers", "compression.type", "partitioner"}
 
 // Spec implements sink.Sink.
@@ -118,8 +119,8 @@ func (s *Sink) asTold(specified map[string]string) *Sink {
 	return &c
 }
 
-// weakAcks returns the properties under which records of a completed checkpoint could be lost if the broker that confirmed them
-// fails.
+// weakAcks returns the names of the properties whose values let a broker confirm records before they are replicated. If that broker
+// fails, records of a completed checkpoint could be lost.
 func (s *Sink) weakAcks() (names []string) {
 	for _, name := range acksProperties {
 		if s.guarantee == sink.AtLeastOnce && s.properties[name] == "1" {

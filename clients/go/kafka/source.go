@@ -41,22 +41,23 @@ type Source struct {
 	resets, table bool
 }
 
-// shownOfSource lists the properties that tell one job from another and contain no secrets.
+// shownOfSource lists the source properties that appear in the job's specification. They distinguish one job from another and
+// contain no secrets.
 var shownOfSource = []string{"bootstrap.servers", "group.id", "auto.offset.reset", "isolation.level"}
 
-// ownProperties lists the properties that librdkafka does not know. The names of the discovery and commit properties come from
-// Flink.
+// ownProperties lists the properties that this package handles itself and that librdkafka does not know. The names of the discovery
+// and commit properties come from Flink.
 var ownProperties = []string{discoveryProperty, commitProperty, engineProperty, apiTimeoutProperty}
 
 const (
 	discoveryProperty = "partition.discovery.interval.ms"
 	commitProperty    = "commit.offsets.on.checkpoint"
-	// apiTimeoutProperty is the name that Kafka's Java consumer uses.
+	// apiTimeoutProperty sets the timeout of requests to brokers. The name comes from Kafka's Java consumer.
 	apiTimeoutProperty = "default.api.timeout.ms"
 )
 
-// longestQuestion returns how long a broker may take to answer a request. It uses the timeout that the user has set, under the name
-// of any Kafka client, or else the default.
+// longestQuestion returns how long a broker may take to answer a request. It uses the timeout property that the user has set,
+// accepting the names that different Kafka clients give this property, or else the default.
 func (s *Source) longestQuestion() time.Duration {
 	for _, name := range []string{apiTimeoutProperty, "socket.timeout.ms", "request.timeout.ms"} {
 		if ms, err := strconv.Atoi(s.properties[name]); err == nil && ms > 0 {

@@ -53,8 +53,8 @@ func (t *Topic) Managed(partitions int) *Topic {
 	return &c
 }
 
-// WithRetention sets how long a managed topic keeps records after a completed checkpoint has covered them. A savepoint can be this
-// old, and a copy of the job can lag this far, without missing records.
+// WithRetention sets how long a managed topic keeps records after a completed checkpoint has covered them. No records are missed if
+// a restored savepoint is at most this old, or if a copy of the job lags by at most this much.
 func (t *Topic) WithRetention(d time.Duration) *Topic {
 	c := *t
 	c.retention = max(d, 0)

@@ -20,7 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// The default limits on unconfirmed output, at which a writer is full. They are enough for several round trips.
+// The default limits on unconfirmed output. A writer that reaches either limit reports that it is full. The limits are high enough
+// to cover several round trips to the brokers.
 const (
 	usualQueueRecords = 100_000
 	usualQueueBytes   = 32 << 20
@@ -134,7 +135,7 @@ func (w *writer) record(r *sink.Record) kgo.Record {
 	return out
 }
 
-// `answered` is the callback for each record. The calls are sequential.
+// `answered` is the callback that franz-go calls when a record has been confirmed or has failed. The calls are sequential.
 func (p *pending) answered(r *kgo.Record, err error) {
 	w := p.w
 	if err != nil {
@@ -158,8 +159,9 @@ func (p *pending) answered(r *kgo.Record, err error) {
 	}
 }
 
-// farthest returns the timestamp that is farthest from now among the batch's records with the same destination as r. Brokers reject
-// all records that were sent together, and franz-go does not say which one was at fault.
+// farthest guesses which timestamp made a broker reject r. Among the batch's records with the same destination as r, it returns the
+// timestamp that is farthest from now. Brokers reject all records that were sent together, and franz-go does not say which one was
+// at fault.
 func (p *pending) farthest(r *kgo.Record) time.Time {
 	worst, now := r.Timestamp, time.Now()
 	var one sink.Record

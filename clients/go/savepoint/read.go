@@ -88,9 +88,9 @@ type Entry[K holdfast.Key, T any] struct {
 	Partition uint32
 }
 
-// Read iterates over the entries of a state as a restored job that declares d would see them, with its TTL, wider types and
-// migrations applied. K is the type of the stream's keys. A list yields one entry for each element, in order, and the elements of
-// a key are adjacent. The iteration stops after an error.
+// Read iterates over the entries of the state that d describes. It applies the TTL, type widening and migrations of d, as a
+// restored job would. K is the type of the stream's keys. A list yields one entry for each element, in order, and the elements of a
+// key are adjacent. The iteration stops after an error.
 func Read[K holdfast.Key, T any](ctx context.Context, s *Savepoint, operator string, d State[T]) iter.Seq2[Entry[K, T], error] {
 	return func(yield func(Entry[K, T], error) bool) {
 		state, err := d.Stored()

@@ -254,7 +254,7 @@ func writeList[T any](to *Draft, operator string, d holdfast.OperatorListStateDe
 	return nil
 }
 
-// batchBytes is the approximate size of one message.
+// batchBytes is the approximate size at which a batch of entries is sent to the node.
 const batchBytes = 128 << 10
 
 // batch holds the entries of one state that are waiting to be sent.

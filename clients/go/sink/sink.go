@@ -80,8 +80,8 @@ type OpenOptions struct {
 type Writer interface {
 	// Write accepts all records of a batch, even if the writer is full. It must not keep the batch after returning.
 	Write(Batch) error
-	// Mark ends the current generation, which consists of the records written since the previous Mark, and returns its number.
-	// Numbers start at 1.
+	// Mark ends the current generation, which consists of the records written since the previous Mark, and returns that
+	// generation's number. Numbers start at 1.
 	Mark() uint64
 	// Safe returns the highest generation up to which all records are stored durably, or 0 if there is none.
 	//

@@ -7,7 +7,8 @@ import "slices"
 type Batch struct {
 	data []byte
 	rows []Row
-	// `headed` lists the rows whose headers follow their values in `data`, in Kafka's encoding. Headers are decoded only on demand.
+	// `headed` lists the ranges of rows that have headers. The headers follow each row's value in `data`, in Kafka's encoding, and
+	// are decoded only on demand.
 	headed []rowSpan
 	// `unreadable` holds the error for each row that AppendUnreadable has added.
 	unreadable map[int]error

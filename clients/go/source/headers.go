@@ -33,7 +33,7 @@ func (r Record) Header(key string) (value []byte) {
 	return value
 }
 
-// DeleteByHeader removes the records that have a header with the given key, and for which del returns true. del gets the index of the
+// DeleteByHeader removes the records that have a header with the given key for which del returns true. del gets the index of the
 // record's split and the header's value.
 func (b *Batch) DeleteByHeader(key string, del func(split int, value []byte) bool) {
 	var gone []int

@@ -132,7 +132,7 @@ type KeyHash struct {
 
 // DiscoverOptions tell a source how to list its splits.
 type DiscoverOptions struct {
-	// ResolveOffsets asks for start offsets as numbers.
+	// ResolveOffsets tells DiscoverSplits to set the start offset of each split.
 	ResolveOffsets bool
 	// Known lists the splits that already have positions. DiscoverSplits must return these splits too, but need not set their start
 	// offsets.
@@ -168,11 +168,12 @@ type OpenOptions struct {
 	JobID                string
 	Subtask, Parallelism int
 	Attempt              uint64
-	// State holds the state elements that all readers of a [Stateful] source stored in the restored checkpoint. StateBytes is the
-	// size limit on the subtask's total operator state, which includes the reader's state.
+	// State holds the state elements that all readers of a [Stateful] source stored in the restored checkpoint. StateBytes limits
+	// the total size of the subtask's operator state, including the reader's state.
 	State      [][]byte
 	StateBytes int
-	// Notice logs a warning, and keeps the first one of each kind for `holdfast describe`. Call it only in Poll. It is nil outside a job.
+	// Notice logs a warning. The first warning of each kind is also stored for `holdfast describe`. Call Notice only in Poll. It is
+	// nil outside a job.
 	Notice func(kind, text string)
 }
 
@@ -228,8 +229,8 @@ type EndWatcher interface {
 	RecentEnds(dst []int64, since time.Time) []int64
 }
 
-// GrowthWatcher is a [Reader] that notices new splits of its source sooner than the next discovery would. Event time then waits for a
-// discovery, so that the first records of those splits are not late.
+// GrowthWatcher is a [Reader] that notices new splits of its source sooner than the next discovery would. When the reader reports
+// new splits, event time stops until they have been discovered, so that the first records of those splits are not late.
 type GrowthWatcher interface {
 	// SplitsAdded reports whether the source has gained splits since the last call. It must not make network calls, and may be
 	// called concurrently with Poll.

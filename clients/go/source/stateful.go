@@ -11,8 +11,8 @@ import "errors"
 // Most programs should implement holdfast.CursorSource instead, which is built on this interface.
 type Stateful interface {
 	Source
-	// HoldsTime reports whether event time must wait for the end of the source, because its records have no order. With a [Lister],
-	// event time waits only for the end of each listing.
+	// HoldsTime reports whether event time must wait for the end of the source, because its records are not ordered by time. With a
+	// [Lister], event time waits only for the end of each listing.
 	HoldsTime() bool
 }
 
@@ -26,7 +26,7 @@ type StatefulReader interface {
 
 // Lister is a [StatefulReader] that finds its input by listing it repeatedly, as in a watched directory.
 type Lister interface {
-	// Listing returns the state of the newest listing after the last Poll.
+	// Listing reports the reader's progress through its newest listing, as of the last Poll.
 	Listing() Listing
 }
 

@@ -22,8 +22,8 @@ FOLDS: dict[str, Callable[[list[Any]], Any]] = {"sum": partial(reduce, operator.
 
 
 class Accumulator:
-    """The accumulator of one aggregate. It is held in an immutable form: numbers and strings as they are, and everything else as
-    the bytes that state would store. None means that there is no value yet."""
+    """The accumulator of one aggregate. In memory it has an immutable "held" form: numbers and strings stay as they are, and
+    everything else is encoded as for state. None means that there is no value yet."""
 
     add: Callable[[Any, Any], Any]
     merge: Callable[[Any, Any], Any]
@@ -68,7 +68,9 @@ class Accumulator:
         return self.codec.hold(FOLDS[self.kind](numbers) if numbers else None)
 
     def of_nothing(self) -> Any:
-        """Returns the result for a window that has received no value since a new program version added this aggregate."""
+        """Returns the result for a window that has no accumulator for this aggregate. That happens if a new program version added
+        the aggregate, and the window has received no value since.
+        """
         try:
             return self._aggregate.get_result(self._aggregate.create_accumulator())
         except Exception:  # for example a custom average
@@ -148,8 +150,8 @@ class Accumulators:
         return {name: part.codec.give(one) for name, part, one in zip(self._names, self._parts, held) if one is not None}
 
     def of_former(self, held: Any) -> Any:
-        """Converts accumulators that earlier releases stored. Those releases stored aggregates by position, so this program's
-        order applies.
+        """Converts accumulators that earlier releases stored. Those releases stored aggregates by position, so they are matched
+        to this program's aggregates in order.
         """
         if not self._names:
             return held

@@ -37,7 +37,7 @@ from .workingcopy import Entry, Missing, PartRequest, Request, Table, WorkingCop
 
 DIRTY_BYTES = 16 << 20  # the size of unsent changes at which processing pauses until some are sent
 DRAIN_SECONDS = 3.0
-REPORTS_FOR = 60.0  # the minimum time, in seconds, during which an attempt reports each record
+REPORTS_FOR = 60.0  # for at least this many seconds, an attempt that announces records keeps doing so
 BETWEEN_RECORDS = (
     "barrier", "checkpoint_complete", "checkpoint_aborted", "add_splits", "stop", "slow", "full", "batch", "timers",
 )
@@ -117,7 +117,7 @@ class Attempt:
         self._records: list[Any] = []  # the batch in hand
         self._processed, self._times = 0, TaskTimes()
         self._reports, self._began = assign.report_records, time.monotonic()
-        self._covered = False  # covered by a completed checkpoint
+        self._covered = False  # whether the attempt has completed a checkpoint
         self._pace = Pace()
         self._heard = 0  # the newest heartbeat that the host has answered
         self._request: Request | None = None
@@ -346,8 +346,8 @@ class Attempt:
         return self._reports
 
     def _announce(self, records: list[Any], index: int) -> None:
-        """Reports the next record, and waits until the host has received the report, because the process may not survive that
-        record (8.5). Reports nothing for a record that does not come from a single source record."""
+        """Tells the host which record comes next, and waits until the host has received the message. The record may crash the
+        process (8.5). Sends nothing for a record that does not derive from a single source record."""
         found = self.task.next_place(records, index)
         if found is None:
             self.slot.announce(self.link.stream, None)
@@ -392,8 +392,8 @@ class Attempt:
             self._settle()
 
     def _settle(self) -> None:
-        """Makes a cut that waits until all earlier changes are durable and all earlier output is written (6.11). No record is
-        processed meanwhile.
+        """Makes any pending checkpoint cut, after waiting until all earlier changes are durable and all earlier output is written
+        (6.11). No record is processed during the wait.
         """
         while self.checkpoints.waiting() is not None:
             self.end_batch()
@@ -624,8 +624,8 @@ class Attempt:
         return request.value
 
     def _sleep(self, seconds: float) -> None:
-        """Waits before a unit is retried. If the program is stopped meanwhile, it exits immediately, because no cut can be made
-        here.
+        """Waits before a unit is retried. If the program is stopped during the wait, it exits immediately, because no checkpoint
+        can be taken in the middle of a record.
         """
         until = time.monotonic() + seconds
 

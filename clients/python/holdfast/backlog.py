@@ -1,6 +1,6 @@
 """Puts the records of several partitions roughly into the order of their timestamps, while a source is behind.
 
-librdkafka delivers a megabyte from each partition in turn. With that order, a join would keep tens of thousands of records in
+librdkafka delivers a megabyte from each partition in turn. Without reordering, a join would keep tens of thousands of records in
 state only because their partners are in the next partition."""
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from .positions import Split
 
 PIECE = 128  # how many records of a partition stay together
 MOST_RECORDS, MOST_BYTES = 1 << 16, 16 << 20  # that are held back
-LONGEST_WAIT = 4 * MOST_RECORDS  # how many records may overtake a piece, whatever its timestamp
+LONGEST_WAIT = 4 * MOST_RECORDS  # a piece goes next once this many records have overtaken it
 
 
 class Piece(NamedTuple):

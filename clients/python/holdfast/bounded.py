@@ -13,8 +13,8 @@ from ._proto import job_pb2 as job
 from .errors import StatusError, reason_name
 from .session import LOG_EVERY
 
-STUCK_AFTER = 5.0  # seconds that a sink's problem must persist, since it may have just been fixed
-KAFKA_PATIENCE = 10.0  # seconds without progress after which Kafka output is left to the nodes
+STUCK_AFTER = 5.0  # seconds until a sink's problem is raised; it may have just been fixed
+KAFKA_PATIENCE = 10.0  # seconds without progress until the program stops waiting for Kafka output
 KAFKA = "", "kafka"
 
 log = logging.getLogger("holdfast")

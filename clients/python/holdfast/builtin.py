@@ -90,7 +90,8 @@ class Builtin(Function):
             task.at = before
 
     def _wake(self, at: int, reached: int) -> None:
-        """Sets a timer. The timer uses event time if the watermark (`reached`) has not reached it yet, and data time otherwise.
+        """Sets a timer for the time `at`. The timer uses event time if `at` is later than the watermark `reached`, and data time
+        otherwise.
         """
         if at <= END_OF_TIME or reached < END_OF_TIME:
             self._time.set_timer(EVENT_TIME if at > reached else DATA_TIME, at if at < END_OF_TIME else END_OF_TIME, "")

@@ -162,7 +162,9 @@ def _dropped(*_: Any) -> None:
 
 
 def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: dict[str, Any]) -> Columns:
-    """Returns a function that handles a batch of values without side effects, along with the records that they came from."""
+    """Returns a function that processes a batch of values, for a user function without side effects. It also tracks the record
+    that each value came from.
+    """
     context = (ProcessContext(operator),) if kind == "Process" else ()
     task: Task = operator.task  # type: ignore[assignment]
     capacity = function.capacity if isinstance(function, AsyncMap) else ASYNC_CAPACITY
@@ -225,7 +227,8 @@ def _columns_of(
         return first.pop().result() if first else task.wait_for(begin(value, record))
 
     async def begun(values: list[Any], records: Sequence[int]) -> list[Any]:
-        """Starts the calls and returns them. All returned calls have completed, unless one failed and ended the attempt."""
+        """Starts the calls, waits for them and returns them. If a failure ends the attempt, the unfinished calls are cancelled.
+        """
         calls = [asyncio.ensure_future(begin(fresh(value), record)) for value, record in zip(values, records)]
         until = asyncio.FIRST_EXCEPTION if task.tolerance is None else asyncio.ALL_COMPLETED
         for late in (await asyncio.wait(calls, return_when=until))[1]:

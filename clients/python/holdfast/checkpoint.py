@@ -24,7 +24,7 @@ Marks = list[tuple[Output, int]]
 
 
 class Seal(NamedTuple):
-    """The cut of a checkpoint whose changes are not all flushed yet."""
+    """A checkpoint that has been cut, but whose state changes are not all flushed yet."""
 
     checkpoint: int
     positions: list[job.Position]
@@ -42,14 +42,14 @@ class Checkpoints:
         self._link, self._window, self._task, self._poller, self._log = link, window, task, poller, log
         self.enabled = assign.checkpoints_enabled
         self.seal: Seal | None = None
-        self.halted = 0  # the checkpoint whose cut has halted processing until it is decided
+        self.halted = 0  # processing is halted until this checkpoint completes or is aborted
         self.completed = assign.latest_completed_id
         self._last_barrier = 0
         self._waiting: pb.Barrier | None = None
         self._commits: deque[tuple[int, list[job.Position]]] = deque()
         self._end_after: int | None = None  # the newest checkpoint before the end of the input
         self.tell_time: Callable[[], None] = lambda: None  # reports the source's event-time progress before the cut
-        self.time_ended: Callable[[], bool] = lambda: True  # a source makes no cut with DRAIN until this is true
+        self.time_ended: Callable[[], bool] = lambda: True  # a source's cut with DRAIN waits until this returns True
 
     def barrier(self, barrier: pb.Barrier) -> None:
         """Makes the cut, or records that the cut has to wait. A cut may wait for positions or, in a job without checkpoints, for
@@ -67,7 +67,7 @@ class Checkpoints:
         return None if self._waiting is None or not self._poller.resolved() or self.drains() else self._waiting
 
     def drains(self) -> bool:
-        """Reports whether a cut waits for the end of time. No record is processed meanwhile (15.4)."""
+        """Reports whether a cut is waiting for the final watermark. No record is processed during the wait (15.4)."""
         return self._waiting is not None and self._waiting.then == job.BARRIER_THEN_DRAIN and not self.time_ended()
 
     def begin(self, barrier: pb.Barrier) -> None:
@@ -147,8 +147,8 @@ class Checkpoints:
             self.seal = None
 
     def mark(self, everything: bool) -> Marks:
-        """Marks the output written so far. The mark covers the outputs that a checkpoint waits for, or all outputs if the job may
-        end.
+        """Marks the output written so far, so that a checkpoint can wait for it. The mark covers only the outputs that
+        checkpoints wait for, or all outputs if the job may end.
         """
         return [(output, output.mark()) for output in self._task.outputs if everything or output.waits]
 

@@ -139,8 +139,8 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
-    """Converts a value to the declared type, or rejects the value. Logs, once per class, a value that would be decoded as an
-    unequal value or as another class."""
+    """Wraps a codec so that it converts each value to the declared type, or rejects the value. If a value would be decoded as an
+    unequal value or as another class, this is logged once per class."""
     type_, convert, told = codec.type, codec.hold, set()
     certain = type_ not in (int, str)
 

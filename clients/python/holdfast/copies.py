@@ -28,8 +28,8 @@ UNCHANGING: set[type] = {
     str, bytes, int, float, bool, type(None), complex, Decimal, Fraction, UUID, date, datetime, time, timedelta, range, frozenset,
     object, types.FunctionType, types.BuiltinFunctionType, types.MethodType, types.ModuleType,
 }
-"""The types whose values are passed on as they are. Enums, and classes that cannot be copied, are added when they are first seen.
-Code that runs for each value checks this set before it calls `copied`."""
+"""The types whose values are passed on without being copied. Enums, and classes that cannot be copied, are added when they are
+first seen. Code that runs for each value checks this set before it calls `copied`."""
 
 log = logging.getLogger("holdfast")
 _unchanging = UNCHANGING.issuperset

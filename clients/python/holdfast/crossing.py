@@ -67,9 +67,9 @@ def _pickles(value: Any) -> bool:
 
 
 class _TimePickler:
-    """Pickles values that have times in UTC. For each such value, `pickle.dumps` would look up three classes and take the time
-    zone apart, which takes several times as long as the rest. These pickles start with fixed instructions that load the class
-    and the zone instead. They are ordinary pickles for whoever reads them."""
+    """A faster pickler for values that contain times in UTC. For each such value, `pickle.dumps` would look up three classes and
+    take the time zone apart, which takes several times as long as pickling the rest. This pickler instead starts each pickle with
+    fixed instructions that load the class and the zone. The result is still an ordinary pickle."""
 
     PRELUDE = b"\x80\x05cdatetime\ndatetime\n\x940cdatetime\ntimezone.utc\n\x940"  # PROTO, and twice GLOBAL, MEMOIZE, POP
 
@@ -95,7 +95,7 @@ class Pickled:
         self._dumps: Callable[[Any, int], bytes] = self._first_dumps
 
     def _first_dumps(self, value: Any, protocol: int) -> bytes:
-        """Pickles the first value, and chooses by that value how the others are pickled."""
+        """Pickles the first value, and uses that value to choose how later values are pickled."""
         data = pickle.dumps(value, protocol)
         self._dumps = _TimePickler().dumps if ZONE in data else pickle.dumps
         return data

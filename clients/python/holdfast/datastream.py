@@ -169,14 +169,14 @@ class DataStream:
         return operate(self._env, "Process", function, uid, self._inputs)
 
     def final(self, longest_wait: Duration | None = None, uid: str = "") -> DataStream:
-        """Passes each value on once, when it can no longer change. Put it before anything that acts on the result of a window or
-        a join, such as an alert.
+        """Delays each value until the value can no longer change, and then emits it once. Put `final` before anything that acts
+        on the result of a window or a join, such as an alert.
 
         A result is provisional while records may still arrive that change it, for example because the clock has closed its window
         during a pause. `final` holds such a value for as long as necessary, and drops it if it is withdrawn. After `longest_wait`
-        it passes the value on anyway; if the result changes later, its new version is passed on too, and the job reports it. At
-        the end of the input it passes on all the values that it still holds. Values are held as pickles, unless `returns` has
-        declared their type."""
+        it emits the value anyway. If the result changes later, the new version is emitted too, and the job reports the late
+        change. At the end of the input it emits all remaining values. Values are held as pickles, unless `returns` has declared
+        their type."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
         final = self._final(Final(self._stored_form(), wait), uid)
         final._node.row_type = self._type()
@@ -249,8 +249,8 @@ class DataStream:
         return self._all(window_assigner)
 
     def count_window_all(self, size: int, slide: int = 0) -> WindowedStream[DataStream]:
-        """Puts all values into windows of a fixed count, whatever their keys. A new window starts after every `slide` values,
-        or by default when one is full."""
+        """Puts all values into windows of a fixed count, whatever their keys. A new window starts after every `slide` values, or
+        by default when the previous window is full."""
         return self._all(count_windows(size, slide))
 
     def _all(self, windows: Any) -> WindowedStream[DataStream]:
@@ -326,8 +326,8 @@ class DataStream:
         return (self._final_rows(node, serializer) if waits else self)._sink(node, make)
 
     def _final_rows(self, sink: Node, serializer: Callable[[Any], Any] | None) -> DataStream:
-        """Holds back provisional values in front of an append-only sink. The values are held as rows, because rows can always be
-        stored and mean the same to the next version of the program."""
+        """Delays provisional values until they are final, before an append-only sink. The values are stored as rows, because any
+        row can be stored and any later version of the program can read it."""
 
         def row_of(value: Any) -> SerializedRow:
             return sink.sink.row(value if serializer is None else serializer(value))  # type: ignore[no-any-return]
@@ -465,7 +465,7 @@ class KeyedStream(DataStream):
 
     def count_window(self, size: int, slide: int = 0) -> WindowedStream[DataStream]:
         """Puts the values of each key into windows of a fixed count. A new window starts after every `slide` values, or by
-        default when one is full."""
+        default when the previous window is full."""
         return WindowedStream(self.process, count_windows(size, slide), True, self._type(), self._built_in)
 
     def join(self, other: KeyedStream, how: str = "inner") -> JoinedStreams[DataStream]:

@@ -23,8 +23,8 @@ Letters = Mapping[str, tuple[str, Any]]
 
 
 class Again:
-    """Reads a record from its source again, after a value derived from it has failed in another subtask. Other failed records are
-    usually close by."""
+    """Reads a record from its source again, after a value derived from it has failed in another subtask. It reads several records
+    at once, because other failed records are usually close by."""
 
     def __init__(self, source: Any) -> None:
         self._source, self._records = source, {}  # type: ignore[var-annotated]

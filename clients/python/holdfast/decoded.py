@@ -12,16 +12,16 @@ import msgspec
 from .copies import shallow_copier
 from .exactjson import EXACT, MARK, decode, encode
 
-MOST_VALUES = 2048  # for each state; at this limit the cache is cleared
+MOST_VALUES = 2048  # cached values per state; at this limit the cache is cleared
 MOST_BYTES = 2048  # of a value that is kept
 
 
 class Decoded:
     """Decodes the values of one state. Each reader gets its own copy, since it may change the value.
 
-    A value without mutable parts is decoded when it is read for the second time, and copied from then on. Any other value is
-    decoded each time, because that is the quickest way to copy it. Values are found by their bytes, so updates, undos and
-    evictions from the working copy never make the cache stale."""
+    A value without mutable parts is cached when it is read for the second time, and later readers get copies of it. Any other
+    value is decoded each time, because that is the quickest way to copy it. Values are found by their bytes, so updates, undos
+    and evictions from the working copy never make the cache stale."""
 
     __slots__ = ("_give", "_untyped", "makers")
 

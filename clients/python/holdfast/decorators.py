@@ -117,7 +117,9 @@ class Timed(Stateful):
 
 
 def _with_defaults(function: Callable[..., Any], values: dict[str, Any]) -> Callable[..., Any]:
-    """Returns the function with all arguments but the first bound as defaults, because defaults add no overhead to a call."""
+    """Returns the function with all arguments but the first bound as default values. Defaults are used because they add no
+    overhead to a call.
+    """
     if isinstance(function, types.FunctionType):
         code = function.__code__
         names = code.co_varnames[1 : code.co_argcount]

@@ -21,7 +21,7 @@ from .task import Task
 from .workingcopy import Missing
 
 WIDEST = 4  # the maximum size of a character in bytes
-SIZED = str, bytes  # the held forms whose length is about their size; the others are numbers
+SIZED = str, bytes  # held types whose len() approximates their size; all others are numbers
 BY_KEY = -1  # used instead of a subtask index
 WITHDRAWALS = 2048  # in a batch
 
@@ -143,8 +143,8 @@ class EdgeWithdrawals(Output):
 
 
 class EdgeStage(Stage):
-    """The stage at which values leave for another subtask. It handles whole batches, because a record's output is known before
-    the second processing step.
+    """The stage at which values leave for another subtask. It handles whole batches, because each record's output is already
+    known at the end of the collecting step.
     """
 
     keyed_by_origin = False

@@ -21,7 +21,7 @@ from .timers import END_OF_TIME
 from .workingcopy import Request, Table
 
 TELL_EVERY = 0.1  # the minimum seconds between two SourceTimes
-MOST_AHEAD = 4096  # how many announced times are kept for a lagging source that follows a sink
+MOST_AHEAD = 4096  # the maximum number of announced times that a source remembers
 
 
 class DueRequest(Request):
@@ -43,8 +43,8 @@ class DueRequest(Request):
 
 @dataclasses.dataclass(slots=True)
 class Ahead:
-    """A time that the source reaches once it has processed all records that its splits had when the node announced that time
-    (15.8).
+    """A time that the node has announced, with the splits' end offsets at that moment. The source reaches this time once it has
+    processed all records up to those offsets (15.8).
     """
 
     ms: int

@@ -43,11 +43,12 @@ SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # seconds until a call times out, and secon
 POLL = 0.1  # s
 JOIN_WITHIN = 3.0  # s that `execute` waits for all remaining threads, in which user code may hang
 SUPERSEDED = "SUPERSEDED"  # another release owns the job
-MIN_STAND_BY, MAX_STAND_BY = 5.0, 15.0  # seconds between requests; a minute of silence counts as gone
+MIN_STAND_BY, MAX_STAND_BY = 5.0, 15.0  # seconds between requests on standby; a minute without one counts as gone
 MESSAGE_BYTES = 4 << 20
 COLLECT_EVERY = 50_000
-"""The number of new objects that triggers Python's cycle collector. Three batches of records are alive at a time. With Python's
-default of 700, the collector would scan each batch, and would scan every value of the working copy repeatedly."""
+"""The number of new objects that triggers Python's cycle collector. The threshold is high because three batches of records are
+alive at a time. With Python's default of 700, the collector would scan each batch, and would scan every value of the working copy
+repeatedly."""
 
 log = logging.getLogger("holdfast")
 

@@ -28,7 +28,7 @@ PIECE_BYTES, ERROR_CHARACTERS, STACK_CHARACTERS = 100, 2000, 8 << 10
 LETTER_BYTES = 256 << 10  # the size limit of a dead letter row's key and value
 ENVELOPE_BYTES = 32  # the maximum overhead of a message around a report
 WINDOW = 60.0  # seconds over which the share of failures is counted
-JUDGED_FROM = 100  # the failures a window needs before their share is checked
+JUDGED_FROM = 100  # the share of failures is checked only once a window has this many
 LOG_LINES, LOG_WINDOW = 10, 10.0  # at most this many lines about skipped records, in this many seconds
 
 log = logging.getLogger("holdfast")
@@ -283,7 +283,9 @@ class Tolerance:
         return not isinstance(error, Failure) and self.policy(error, culprit(error, operator)).errors.passes_over()
 
     def give_up(self) -> None:
-        """Makes the current error end the attempt. The units that enclose the unit whose retries failed are not retried."""
+        """Makes the current error end the attempt. After a unit has exhausted its retries, the units that enclose it are not
+        retried.
+        """
         self._default, self._own = FAIL, {}
 
     def begin(self, done: int) -> None:

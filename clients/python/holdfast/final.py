@@ -29,7 +29,9 @@ class Final(Builtin):
     ends_with_watermark = True
 
     def __init__(self, codec: Crossing, longest_wait: int = 0, for_sink: bool = False) -> None:
-        """A `longest_wait` of 0 means no limit. Before a sink that appends, requested results pass at once."""
+        """A `longest_wait` of 0 means no limit. In front of an append-only sink, results that the program has requested are
+        emitted immediately.
+        """
         self._codec, self.longest_wait, self.for_sink = codec, longest_wait, for_sink
 
     def definition(self) -> None:

@@ -22,8 +22,8 @@ class Flow:
     opaque: bool = False  # its function has state or is asynchronous, so it cannot withdraw its output
     takes_withdrawals: bool = False
     provisional: frozenset[int] = frozenset()  # the arguments, as `Input` counts them, whose values can be provisional
-    lag: int = 0  # how many ms past data time upstream operators may change an input
-    own_lag: int = 0  # the same limit for this operator's own results
+    lag: int = 0  # how long past data time, in ms, an input may still change
+    own_lag: int = 0  # the same for this operator's own results
     stamps: bool = False  # an operator downstream needs the stamps of its output
     feeds_event_time: bool = False  # its output can reach an event-time window or join
 

@@ -325,9 +325,9 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
 
 
 def _join(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
-    """Builds an operator that has several inputs in its chain. Some inputs may come through stages and others not, so the
-    operator takes one value at a time, after a shared stage. A keyed input without an earlier stage becomes a stage itself, so
-    that the keys of a batch are requested together."""
+    """Builds an operator that has several inputs within its chain. Some of the inputs may have passed through a stage and others
+    not, so the operator takes one value at a time, after a shared stage. A keyed input that has no earlier stage gets its own, so
+    that the keys of a batch are fetched together."""
     relay = task.made.setdefault(node, Stage(Operator(node.uid, False, task), None, None))
     take, stage = node.build(task, given, relay), behind or Stage(relay.operator, None, None)  # type: ignore[misc]
     own = task.made.get(given)

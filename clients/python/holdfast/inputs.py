@@ -14,8 +14,8 @@ from .task import Task
 
 
 class Inputs(threading.Thread):
-    """Replaces the Poller in a chain without a source. The stream delivers the records into the inbox, so this thread only
-    notices when processing is slow."""
+    """Replaces the Poller in a chain without a source. The stream delivers the records into the inbox, so this thread's only job
+    is to notice when processing is slow."""
 
     def __init__(self, task: Task, link: Link, inbox: Inbox) -> None:
         super().__init__(name="holdfast-inputs", daemon=True)

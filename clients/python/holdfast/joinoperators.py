@@ -25,7 +25,7 @@ FIRST, (LEFT, RIGHT) = BEGIN_OF_TIME, SIDES
 FLAGGED = SIGN  # marks a revision in a table join, or a joined value in an as-of join
 IS_REVISION, IS_REQUESTED = 1, 2  # flags in the second byte of a provisional value that waits for a table
 REVISE, JOIN = "revise:", "join:"  # prefixes of timer names
-STEPS = 8  # the values of an interval are discarded in this many steps
+STEPS = 8  # expired values are discarded this many times per interval length
 REMEMBERED_MISSES = 4096
 
 
@@ -124,9 +124,9 @@ class IntervalJoin(Joining):
         return self._results.label(pair, revision) if replaces or may_change else PLAIN
 
     def _leave_alone(self, time: int, number: int, promptly: bool) -> None:
-        """Notes that a left value has no partner. If the watermark has passed it, `promptly` says whether to emit it at the end
-        of the batch. Otherwise its partner is probably in the same backlog, so it waits as long as a value at the current
-        watermark would."""
+        """Notes that a left value has no partner. If the watermark has already passed the value and `promptly` is set, the value
+        is emitted at the end of the batch. Without `promptly`, the partner is probably in the same backlog, so the value waits as
+        if its time were the current watermark."""
         reached = self._time.reached
         self._alone.add(time, number, True)  # type: ignore[union-attr]
         if time + self._spans[0] > reached:
@@ -168,12 +168,14 @@ class IntervalJoin(Joining):
                     self._leave_alone(at, other, promptly=True)
 
     def _due(self, side: int, time: int) -> int:
-        """Returns when a value is discarded. That is at a multiple of the step, so that not every value needs a timer."""
+        """Returns the time at which a value is discarded. The time is rounded to a multiple of the step, so that values can share
+        timers.
+        """
         return -(-(time + self._lives[side]) // self._step) * self._step
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
         """Emits the left values whose wait has ended, discards expired values, and sets the timers for the earliest remaining
-        ones. A new version with different bounds thus leaves no value behind."""
+        ones. Because each timer sets the next one, all values are discarded even if a new program version changes the bounds."""
         if self._inputs.exist:
             self._results.stale.clear()
             self._take_back(self._inputs.take_withdrawn(name))
@@ -243,8 +245,8 @@ class TableJoin(Joining):
         self._waiting.append(time, value, FLAGGED if revision else 0)
 
     def _note_origin(self, label: Label | None) -> bool:
-        """Records the origin whose withdrawal deletes the current row, replacing that of the previous row. Returns False if the
-        row is outdated.
+        """Records the origin of the current row, so that a withdrawal of that origin deletes the row. The origin of the previous
+        row is forgotten. Returns False if the row is outdated.
         """
         stamp, former = label and label.stamp, self._inputs.between(END_OF_TIME, END_OF_TIME)
         if stamp and former and former[0].origin == stamp.origin and former[0].version > stamp.version:
@@ -315,7 +317,7 @@ class TableJoin(Joining):
 
 class TableJoinAsOf(Joining):
     """Joins each value with the row that its key had at the time of the value, once the watermark has reached that time. If data
-    time has not reached it yet, the value stays in state with a flag, and is joined again if its row changes."""
+    time has not reached that time yet, the value stays in state with a flag, and is joined again if its row changes."""
 
     def definition(self) -> job.OperatorDefinition:
         return _table_definition(job.OPERATOR_KIND_TABLE_JOIN_AS_OF, self._join)
@@ -474,7 +476,7 @@ class TableJoinAsOf(Joining):
                 self._counts[self._tally.revised] += self._put(time, number - FLAGGED, value, True)
 
     def _join_one(self, time: int, number: int, value: Any, revises: bool) -> None:
-        """Joins a value for the first time. It stays while its row may change."""
+        """Joins a value for the first time. The value stays in state for as long as its row may change."""
         self._waiting.remove_one(time, number)
         if time > self._time.data_time and self._task.withdraws:
             self._waiting.add(time, number + FLAGGED, value)

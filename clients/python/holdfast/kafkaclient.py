@@ -38,7 +38,7 @@ Futures = dict[Any, concurrent.futures.Future[Any]]
 
 FIRST_PATIENCE = 2.0  # the first request's timeout in seconds; grows to the configured timeouts
 LOOK_EVERY = 0.05  # s
-MISSING_FOR = 5.0  # seconds until an unknown topic counts as missing, since a new one spreads slowly
+MISSING_FOR = 5.0  # seconds until an unknown topic counts as missing; brokers learn of new ones slowly
 HAS_TOPIC_IDS = libversion()[1] >= 0x02040000  # in older versions, requesting topic ids may crash the process
 PERMANENT = (
     KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.GROUP_AUTHORIZATION_FAILED, KafkaError._INVALID_ARG,
@@ -261,8 +261,8 @@ class Client:
                 self._using.notify_all()
 
     def _committed(self, splits: list[pb.Split]) -> dict[Split, Offset]:
-        """Returns the group's committed offsets, for the partitions that have one. An AdminClient would crash if the coordinator
-        has moved.
+        """Returns the group's committed offsets, for the partitions that have one. It avoids the AdminClient, which would crash
+        if the coordinator has moved.
         """
         config = self.source.config(self.outage)
         if self._asleep > 1:

@@ -14,13 +14,14 @@ from .kafkaclient import Client, Futures
 from .positions import Split
 
 ASK_EVERY = 0.5  # s
-PATIENCE = 2.0  # seconds; an AdminClient returns nothing until all answer or this expires
+PATIENCE = 2.0  # request timeout in seconds; an AdminClient waits for all brokers until then
 LASTS = 2.5  # seconds for which an answer stays valid
 
 
 class Ends:
-    """Requests the end offsets of partitions, once they are needed. Fetch responses cannot show that a partition has no more
-    records, because a broker that is down sends nothing either, and nothing is fetched while the program is behind."""
+    """Requests the end offsets of partitions, once they are needed. Separate requests are needed because a lack of fetched
+    records does not prove that a partition has no more: the broker may be down, or fetching may be paused because the program is
+    behind."""
 
     def __init__(self, client: Client) -> None:
         self._client = client

@@ -103,8 +103,8 @@ def understood(properties: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def accepted(what: str, make: Callable[[dict[str, Any]], Any], config: dict[str, Any]) -> None:
-    """Lets librdkafka validate the properties. librdkafka connects immediately, which is harmless here. It would also wait for
-    the first token from oauth_cb."""
+    """Lets librdkafka validate the properties. librdkafka connects immediately, which is harmless here. With oauth_cb, it would
+    also wait for the first token."""
     try:
         client = make({name: value for name, value in config.items() if name not in (*CALLBACKS, "logger")} | {"log_level": 0})
         getattr(client, "close", lambda: None)()

@@ -167,9 +167,8 @@ class Reader:
         return now
 
     def watch(self, stalled: bool = False) -> None:
-        """Checks periodically, without waiting for the answer, that the topics are still the same, because librdkafka keeps
-        reading a topic that was recreated. During an outage, and while nothing is fetched, it also requests the ends of the
-        splits."""
+        """Periodically checks that the topics have not been recreated, which librdkafka does not notice. It does not wait for the
+        answer. During an outage, and while nothing is fetched, it also requests the end offsets of the splits."""
         client = self._client
         client.outage.check()
         self.ends.ask(self._open)
@@ -199,7 +198,8 @@ class Reader:
     def confirm(self, positions: list[job.Position], answered: Callable[[], None]) -> Callable[[], bool]:
         """Checks that the positions still belong to the same topics. Any thread may call it. The returned function reports True
         once the check has succeeded. If the topics have changed, the function never reports True, and `watch` reports the change.
-        Confirmation is not awaited while Kafka is down, nor for a bounded source, which is not watched to its end."""
+        The check is skipped while Kafka is down. It is also skipped for a bounded source, because `watch` does not run until that
+        source's end."""
         ids = {position.topic: position.topic_id for position in positions if position.topic_id}
         answers = {} if self._bounded or self._client.outage.on else self._client.describe(ids, CONFIRM_WITHIN)
         for answer in answers.values():

@@ -17,7 +17,7 @@ from .kafkaoutage import UNKNOWN, Gone, Outage, connect
 from .session import Inbox
 from .sinks import Output, ProducerRecord, Published, octets, record_of
 
-FULL_RECORDS = 100_000  # records waiting for the producer at which a writer is full
+FULL_RECORDS = 100_000  # a writer reports that it is full when this many records are queued
 PATIENCE = 3.0  # seconds without a confirmation until the topic is checked
 BATCH_BYTES = 1_000_000  # librdkafka's batch.size
 
@@ -153,9 +153,9 @@ class Writer(Output):
         self._inbox.wake.set()
 
     def _divide(self, producer: Any) -> Any:
-        """Writes all unconfirmed records again, in smaller batches. A topic may have a lower size limit than the broker, and
-        librdkafka does not split a rejected batch. Records that did fit are written again too, in order. Eventually each batch
-        has one record, and a record that is still rejected is too large."""
+        """Writes all unconfirmed records again, in smaller batches. This is needed when a topic has a lower size limit than the
+        broker, because librdkafka does not split a rejected batch. Records that did fit are written again too, to preserve their
+        order. If a batch of one record is still rejected, that record is too large."""
         record, self._refused = self._refused, None
         self._batch = self._batch // 4 if self._batch > 4000 else 1
         topic = record.topic() if record is not None else self._topic

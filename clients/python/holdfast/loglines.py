@@ -19,8 +19,8 @@ class LogLines(logging.Handler):
         super().__init__(logging.INFO)
         self.setFormatter(logging.Formatter("%(name)s: %(message)s"))
         self._lines: deque[probe.LogLine] = deque(maxlen=MAX_LINES)
-        self._taking = threading.Lock()  # not the handler's lock, which is held while user code formats its values
-        # A first handler on the root logger would silence Python's default output, and a later basicConfig.
+        self._taking = threading.Lock()  # separate from the handler's lock, which is held while user code runs
+        # Add no handler to a root logger that has none: that would silence Python's default output and a later basicConfig.
         self._logger = logging.root if logging.root.handlers else logging.getLogger("holdfast")
 
     def install(self) -> None:

@@ -144,7 +144,9 @@ class MetricGroup:
         self._registry, self._uid, self._group = registry, uid, group
 
     def add_group(self, name: str, extra: object = None) -> MetricGroup:
-        """Returns a subgroup. Its name is the names of all enclosing groups, `name` and `extra`, joined by dots."""
+        """Returns a subgroup. The subgroup's name consists of the names of all enclosing groups, then `name` and `extra`, joined
+        by dots.
+        """
         parts = self._group or None, name, extra
         return MetricGroup(self._registry, self._uid, ".".join(str(part) for part in parts if part is not None))
 

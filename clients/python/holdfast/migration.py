@@ -76,8 +76,8 @@ class Migrations:
 
 
 def check_accepted(spec: job.JobSpec, accepted: job.JobSpec) -> None:
-    """Rejects a job that a node running an earlier release has accepted without the job's migrations. Such a job would store its
-    values without versions.
+    """Raises an error if a node running an earlier release has accepted the job but ignored its migrations. Such a job would
+    store its values without versions.
     """
 
     def versioned(job_spec: job.JobSpec) -> set[tuple[str, str]]:

@@ -111,8 +111,8 @@ class Nodes:
         return grpc.secure_channel(address, grpc.ssl_channel_credentials(*files), OPTIONS + named)
 
     def meant(self, named: str, by: str) -> str:
-        """Translates an address reported by a node into the address to dial. A loopback address from a remote node can only mean
-        this machine's agent, which a program in a container reaches only by its socket."""
+        """Translates an address reported by a node into the address to dial. If a remote node reports a loopback address, the
+        address can only mean this machine's agent. A program in a container can reach that agent only through its Unix socket."""
         return self.socket if self.socket not in ("", by) and _is_loopback(named) and not _is_loopback(by) else named
 
     def silent(self, address: str, why: str) -> str:

@@ -25,9 +25,9 @@ log = logging.getLogger("holdfast")
 
 
 class Sources(threading.Thread):
-    """Asks a node to run a plan, and moves to the next node when one fails. It continues until `stop` is called or the job no
-    longer needs the plan. In the latter case, the slots are notified too. If a node refuses the plan, `fatal` says why, and
-    `failed` is set."""
+    """Asks a node to run the plan of the program's sources, and moves to the next node when one fails. It continues until `stop`
+    is called or the job no longer needs the plan. In the latter case, the slots are notified too. If a node refuses the plan,
+    `fatal` says why, and `failed` is set."""
 
     def __init__(
         self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: threading.Event

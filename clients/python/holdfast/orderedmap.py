@@ -90,7 +90,9 @@ class OrderedMap(dict[bytes, Any]):
         return list(map(super().pop, keys))
 
     def end_of_first_block(self) -> bytes | None:
-        """Returns a key that at least one key and at most BLOCK keys are below, or None if the map has only one block."""
+        """Returns the upper bound of the first block, or None if the map has only one block. Between 1 and BLOCK keys are below
+        that bound.
+        """
         return self._bounds[0] if self._bounds else None
 
     def first(self, first: bytes) -> bytes | None:

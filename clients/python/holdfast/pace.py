@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 SECONDS = 0.05
-"""The approximate time that the functions at the head of a chain may spend on one run of records. Nothing else happens meanwhile,
-so no cut can be made (6.1)."""
-GROWTH = 64  # the maximum growth per run, since a few records are a poor sample
+"""The target time, in seconds, for the functions at the head of a chain to process one run of records. No checkpoint cut can be
+made during a run (6.1)."""
+GROWTH = 64  # a run is at most this many times longer than the last, which may be a poor sample
 
 
 class Pace:

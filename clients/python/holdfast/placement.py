@@ -10,7 +10,7 @@ from ._proto import error_pb2 as errors
 from ._proto import operator_pb2 as pb
 from .errors import Failure
 
-IMPOSSIBLE = 1e-6  # a probability that is small enough to ignore
+IMPOSSIBLE = 1e-6  # a probability below this counts as zero
 SEARCHED = 8  # partitions searched for each new key; with more, only a sample of keys is searched
 
 

@@ -95,7 +95,9 @@ class Poller(threading.Thread):
         return keeps_state and more and len(self.positions.splits) > 1
 
     def _reorder(self, batch: Batch) -> None:
-        """Moves the records of a batch to the backlog, which holds records back only as long as more are waiting."""
+        """Moves the records of a batch to the backlog for reordering. The backlog delays records only while more records are
+        waiting to be read.
+        """
         behind = self._is_behind(batch)
         if batch.records:
             ends = batch.run_ends or run_ends(batch.records, has_one_topic(list(self.positions.splits)))

@@ -52,7 +52,9 @@ class Results:
         return self.stamps and min(time + self._operator.flow.own_lag, END_OF_TIME) > self._operator.time.final_through
 
     def can_stamp(self, time: int) -> bool:
-        """Reports whether a result can get a stamp. It cannot if an earlier version of the program has emitted it without one."""
+        """Reports whether a result can get a stamp. A result cannot get one if an earlier version of the program has emitted it
+        unstamped.
+        """
         return time > self._unstamped_through
 
     def label(self, place: Place, revision: bool, requested: bool = False) -> Label:
@@ -60,7 +62,8 @@ class Results:
         return Label(Stamp(self._origin(place), self._task.copy.arrival(), requested), revision)
 
     def withdraw(self, place: Place, time: int) -> None:
-        """Withdraws all results that the current key has emitted for a place. `end` emits the withdrawal, after any replacement.
+        """Withdraws all results that the current key has emitted for a place, such as a window. The withdrawal is emitted by
+        `end`, so it follows any replacement result.
         """
         if self.can_stamp(time):
             self.stale.append(Withdrawal(Stamp(self._origin(place), self._task.copy.arrival(), withdrawal=True), time))
@@ -135,8 +138,8 @@ class Index:
         self._used += size
 
     def has_room(self) -> bool:
-        """Reports whether more inputs fit. The node's warning may come too late for a burst of results, so inputs may use only
-        half of a state's limit.
+        """Reports whether there is room for more provisional inputs. They may use only half of a state's size limit, because
+        after a burst of results the node's warning could come too late.
         """
         task, passed = self._operator.task, self._time.passed
         if passed > self._freed_through:
@@ -175,8 +178,8 @@ class Index:
         self._purge_at = max(FIRST_PURGE, 2 * len(self._holders))
 
     def withdraw(self, withdrawal: Withdrawal) -> None:
-        """Sets a timer for each key that has inputs of the origin. It uses timers because their states are fetched in one
-        request, and because checkpoints include them."""
+        """Sets a timer for each key that has inputs of the origin. The timers carry out the withdrawal. Timers are used because
+        the state for all their keys is fetched in one request, and because checkpoints include them."""
         self.load()
         origin, version = withdrawal.stamp[:2]
         for key, time in self._holders.get(origin, ()):

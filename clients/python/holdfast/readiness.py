@@ -19,8 +19,8 @@ STEADY = 10.0
 """The seconds that a program must run its job before it counts as ready. Once a program is ready, a deployment stops the previous
 program, so the new one needs time to complete a checkpoint first."""
 HEALED = 120.0
-"""The seconds for which a program is not ready after a failed attempt, unless a new attempt runs steadily. This exceeds the
-longest usual pause before a restart."""
+"""The seconds for which a program is not ready after a failed attempt, unless a new attempt runs steadily. The value is longer
+than the longest usual pause before a restart."""
 EVERY = 0.25  # seconds between checks of the readiness file
 
 
@@ -40,8 +40,8 @@ class Readiness:
                 self._at = time.monotonic() + STEADY
 
     def stands_by(self, failed: bool) -> None:
-        """Notes that another release runs the job. A release that failed its trial does not count as ready, because its
-        deployment would then stop the release that replaced it."""
+        """Notes that another release runs the job. If this release has failed its trial, it does not count as ready. Otherwise
+        the deployment system would stop the release that now runs the job."""
         with self._lock:
             self._at = math.inf if failed else time.monotonic()
 

@@ -131,8 +131,8 @@ class Savepoint(_Closing):
         self._channel.close()
 
     def read(self, operator: str, state: StateDescriptor, key_type: Any = str) -> Iterator[Entry]:
-        """Yields the entries of a state as a job that declares `state` would restore them, with its TTL, wider types and
-        migrations applied. `key_type` is the type of the stream's keys. Lists and maps come one element or entry at a time,
+        """Yields the entries of the state that `state` describes. It applies the descriptor's TTL, type widening and migrations,
+        as a restored job would. `key_type` is the type of the stream's keys. Lists and maps come one element or entry at a time,
         grouped by key."""
         spec, values, keys, in_map = state.proto(), state.codec(), map_keys("the savepoint", key_type), _keys_in_map(state)
         if (known := self._key_type(operator)) not in ("", keys.name):

@@ -24,8 +24,8 @@ SESSION_TIMEOUT = 15.0  # seconds; used until Welcome supplies the real timeout
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0
 MOVE_TIMEOUT = 5.0  # seconds to connect to a node for an optional move
 INTRODUCE_EVERY = 2.0  # seconds between tries to reach the local agent
-LOG_EVERY = 10.0  # seconds, so that a long outage does not fill the log
-FORBIDDEN = ("UNAUTHENTICATED", "PERMISSION_DENIED")  # another start would end the same way
+LOG_EVERY = 10.0  # minimum seconds between log lines, so that an outage does not fill the log
+FORBIDDEN = ("UNAUTHENTICATED", "PERMISSION_DENIED")  # errors that restarting the program cannot fix
 # Reasons that are fatal for this job id:
 FATAL = ("VERSION_NOT_SUPPORTED", "JOB_NOT_FOUND", "PROTOCOL_VIOLATION", "VALUE_TOO_LARGE", "SUPERSEDED", *FORBIDDEN)
 class Held(NamedTuple):

@@ -44,12 +44,12 @@ def _merge_parts(held: Parts, start: int, end: int) -> Merged:
 
 
 class Sessions(WindowOperator):
-    """Windows that end when a key has received no value for the length of the gap. A session that grows keeps its timer. When
-    that timer fires too early, the operator sets another timer.
+    """Windows that end when a key has received no value for the length of the gap. A session's timer is not moved when the
+    session grows. Instead, when the timer fires before the session's end, the operator sets a new one.
 
-    The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
-    emit results are computed from both. If a session changes after it has emitted a result, a note of its former bounds stays in
-    state until a new result replaces the old one."""
+    The stored parts are the sessions that the final values alone would form. A provisional input may bridge several parts, so
+    results are computed from the parts and the provisional inputs together. If a session changes after it has emitted a result, a
+    note of its former bounds stays in state until a new result replaces the old one."""
 
     _windows: SessionWindows
     _fields = SESSION
@@ -75,8 +75,8 @@ class Sessions(WindowOperator):
         return handle
 
     def _add_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> bool:
-        """Counting cannot fail, so counts change in one pass. Values whose times lie within one gap can begin at most one session
-        for each key.
+        """Adds a batch of values. Counting cannot fail, so counts are updated in one pass. Values whose times lie within one gap
+        can begin at most one session for each key.
         """
         table, gap, reached = self._table, self._windows.gap, self._time.reached
         if not self._accumulators.only_counts or span[1] - span[0] > gap:
@@ -202,7 +202,7 @@ class Sessions(WindowOperator):
             held.changed = held.changed - {part for part, _ in joined} | ({start} if changed else set())
 
     def _supersede(self, held: Parts, sessions: list[Session], reached: int) -> None:
-        """Notes that some sessions change."""
+        """Marks the results of the given sessions as needing replacement, if the sessions may already have emitted results."""
         for session in sessions:
             if (session[1] - 1 <= reached or self._plan.early) and not self._is_stale(held, session):
                 self._note(held, session)
@@ -215,7 +215,9 @@ class Sessions(WindowOperator):
         return any(session[0] <= start < session[1] for start in held.changed)
 
     def _note(self, held: Parts, was: Session) -> None:
-        """Records that the result of a session must be replaced, before downstream operators treat that result as final."""
+        """Records that the result of the session `was` must be replaced. It also sets a timer, so that the result is replaced
+        before downstream operators treat it as final.
+        """
         if was not in held.notes:
             held.notes += (was,)
         if self._results.stamps:
@@ -302,8 +304,8 @@ class Sessions(WindowOperator):
         self._tidy(held, at)
 
     def _passed(self, held: Parts) -> None:
-        """Handles data time. If an open session replaces a result that is becoming final, the session emits its result so far, so
-        that no table is left without a row for the session."""
+        """Handles a data-time timer. An earlier result may be about to become final while the session that replaces it is still
+        open. That session then emits its result so far, so that no table is left without a row for it."""
         reached, early = self._time.reached, bool(self._plan.early)
         expired = [note for note in held.notes if note[1] - 1 + self._lateness <= self._time.data_time]
         for session in self._sessions(held) if expired and self._results.stamps else ():

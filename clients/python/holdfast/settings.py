@@ -202,8 +202,9 @@ class Settings:
         return self
 
     def set_max_idle_lag(self, lag: Duration) -> Any:
-        """Sets how long closed windows are kept in case records still arrive from a partition that is silent while other
-        partitions deliver records. The default is 5 minutes. It has no effect in strict time."""
+        """Sets how long the state of closed windows is kept when one partition is silent while others deliver records. During
+        this time, records from the silent partition can still revise those windows. The default is 5 minutes. It has no effect in
+        strict time."""
         self._max_idle_lag = milliseconds("the max idle lag", lag)
         return self
 

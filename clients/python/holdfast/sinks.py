@@ -18,8 +18,8 @@ from .errors import USER_CODE, JobProgramError, TooLargeError, blame
 from .session import Inbox, Link
 from .window import Window
 
-BATCH_BYTES = 256 << 10  # the amount of output for the host at which a batch is sent at once
-SOON = 0.1  # the maximum seconds that records for other subtasks wait
+BATCH_BYTES = 256 << 10  # output for the host is sent immediately once it reaches this size
+SOON = 0.1  # the maximum seconds that records for other subtasks wait to be sent
 MOST_AHEAD = 50 * 60_000  # ms that a timestamp may be ahead of the clock: by default Kafka 4 refuses more than an hour
 RECORD_BYTES = 48  # the maximum overhead of a record in a message
 
@@ -179,10 +179,10 @@ class Lines(Output):
 
 
 class BatchPace:
-    """Limits the size of a batch for other subtasks (docs/protocol.md, 14.3). Batches stay small until the receivers have proved
-    quick, so that few records queue up before a slow function."""
+    """Limits the size of a batch for other subtasks (docs/protocol.md, 14.3). The limit starts small, doubles when receivers
+    acknowledge a full batch quickly, and halves when they are slow. That way, few records queue up before a slow function."""
 
-    LEAST, SOON, LATE = 512, 0.1, 0.5  # bytes, and seconds until the answer
+    LEAST, SOON, LATE = 512, 0.1, 0.5  # the smallest limit in bytes; seconds for a quick and for a slow answer
 
     def __init__(self) -> None:
         self.room = self.LEAST

@@ -25,7 +25,7 @@ LIMITS = cluster.Limits(
     flush_bytes_in_flight=8 << 20, get_keys=65536, operator_state_bytes=128 << 10, outputs_in_flight=32,
 )
 
-STUCK_AFTER = 10.0  # seconds that user code may take after its attempt has ended
+STUCK_AFTER = 10.0  # a slot is stuck if user code runs this many seconds after its attempt ended
 PEEK_EVERY = 0.1  # seconds between sending samples while a user peeks
 
 

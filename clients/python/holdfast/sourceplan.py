@@ -37,7 +37,9 @@ def _has_rows(source: Any) -> bool:
 
 
 def further_uid(source: Any) -> str:
-    """Returns the default uid of a source that is not the first. A number would let reordered sources swap their positions."""
+    """Returns the default uid of a source that is not the first. The uid is not a sequence number, because sources would then
+    swap their positions if the program reordered them.
+    """
     return uid_for("source", next(iter(source.spec().topics), "")) if _has_rows(source) else "source"
 
 

@@ -13,7 +13,7 @@ from .origins import UNTIMED, Place
 from .totals import moment
 
 DAY = 86_400_000  # ms
-SECONDS_FROM = 1_000_000_000  # September 2001 in seconds; later values may be seconds
+SECONDS_FROM = 1_000_000_000  # September 2001 in seconds; timestamps from here to today are probably seconds
 
 
 class Newest(NamedTuple):

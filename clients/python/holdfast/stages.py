@@ -31,7 +31,7 @@ changed nothing.
 
 PIECE = 512  # how many records' decoded values fit into the CPU cache
 FEWEST_COMBINED = 4  # values
-UNCOMBINED = 16  # how many batches go value by value after one fails to combine
+UNCOMBINED = 16  # after a batch fails to combine, this many batches go value by value
 
 log = logging.getLogger("holdfast")
 
@@ -82,8 +82,9 @@ class Stage:
             self.behind.publishes()
 
     def reach(self, start: int, stop: int) -> int:
-        """Returns the record up to which this stage can catch up with other stages. Catching up is never interrupted, so it
-        proceeds in short steps if it could otherwise emit more than fits into the send window (12.3)."""
+        """Returns the record up to which this stage may run in one step while it catches up with other stages. A step cannot be
+        interrupted, so a stage that emits to the host takes one record at a time. Otherwise it could overflow the send window
+        (12.3)."""
         return start + 1 if self.puts_out else stop
 
     def clear(self) -> None:

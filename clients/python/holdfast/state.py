@@ -445,7 +445,7 @@ class MapState(State, Generic[K, V]):
     def _insert_run(self, keys: list[bytes], held: list[Any]) -> None:
         """Adds held values under ascending encoded keys, between which the map has no other key. The state must have no TTL.
 
-        In place of a time, the cell of an entry that the node does not have holds the generation that will send the entry."""
+        For an entry that is not sent to the node yet, the cell holds the generation that will send it, in place of a time."""
         table, ordered = self._table, self._ordered()
         if ordered is NO_ENTRIES:
             ordered = table.current.value = OrderedMap({})
@@ -460,7 +460,7 @@ class MapState(State, Generic[K, V]):
 
     def _remove_between(self, first: bytes, end: bytes) -> tuple[list[bytes], list[Any]]:
         """Removes the entries in a range of encoded keys that includes its start and excludes its end, and returns their keys and
-        cells. The node never hears of an entry that `_insert_run` has added since the last flush."""
+        cells. If `_insert_run` has added an entry since the last flush, neither the entry nor its removal is sent to the node."""
         table, ordered = self._table, self._ordered()
         if not (keys := ordered.between(first, end)):
             return [], []

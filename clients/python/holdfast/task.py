@@ -384,9 +384,9 @@ class Task:
             self._settle(record + 1)
 
     def _settle(self, stop: int) -> None:
-        """Hands over the records that failed before `stop`."""
+        """Counts the failed records before the index `stop`, and passes them to the failure policy."""
         for record in sorted(record for record in self.failed if self._settled <= record < stop):
-            self.failing = record  # if its dead letter cannot be written
+            self.failing = record  # blame this record if its dead letter cannot be written
             shown, why = self.shown(record), self.failed[record]
             self.count_failed(shown, why)
             self.tolerance.take(record, shown, why)  # type: ignore[union-attr]
@@ -445,8 +445,8 @@ class Task:
         return stop
 
     def _take_withdrawals(self, start: int, stop: int) -> None:
-        """Handles withdrawals. A withdrawal may be handled later than its position, because it does not affect newer versions,
-        but not after a cut or a watermark.
+        """Handles the withdrawals among the records from `start` to `stop`. A withdrawal does not affect newer versions, so it
+        may be handled after later records. But it must be handled before the next cut or watermark.
         """
         for withdrawal in filter(None, map(self.origins.withdrawal, range(start, stop))):
             self._origin.withdraw(withdrawal)  # type: ignore[union-attr]

@@ -25,7 +25,7 @@ from .watermarks import WatermarkStrategy
 
 VALUE = b"\x02"  # the first byte; 1 means null, which Python never writes
 JOB_SIZE, CUT_SIZE, DIGITS = 12, 8, 8
-MAX_ORIGINS = 500  # earlier jobs that may have unread records in a topic
+MAX_ORIGINS = 500  # how many earlier jobs are remembered, whose records may be unread in a topic
 SERVERS = "bootstrap.servers"
 REVISION, TIME = "__holdfast.revision", "__holdfast.timestamp"
 """Two record headers. The first marks a record that derives from a revised result. The second carries a time that Kafka would
@@ -224,9 +224,9 @@ def _before(node: Node, found: set[str]) -> set[str]:
 
 
 def strategies(nodes: Iterable[Node], interval_ms: int) -> dict[str, WatermarkStrategy]:
-    """Returns the watermark strategies of a job's sources. A topic that connects two parts takes its event time from its writer.
-    A cluster before version 7 uses record timestamps instead. In that case, records are as far out of order as before the topic,
-    plus the disorder that several writers add within one checkpoint."""
+    """Returns the watermark strategies of a job's sources. The source of a topic that connects two parts takes its event time
+    from the topic's writer. A cluster before version 7 uses record timestamps instead. For such a cluster, the strategy allows
+    the upstream out-of-orderness plus two checkpoint intervals, because several writers add disorder."""
     nodes = list(nodes)
     found = {node.uid: node.watermarks or WatermarkStrategy() for node in nodes if node.source is not None}
     for node in nodes:

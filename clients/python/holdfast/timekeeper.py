@@ -1,7 +1,7 @@
 """Time in a chain: its watermark, and the timers of its operators (docs/protocol.md, 15).
 
-The nodes store the timers. This module holds only the changes that are not known to be stored, and the due timers that have not
-fired. As long as the working copy holds all keys, this module also holds all timers."""
+The nodes store the timers. This module holds only the timer changes that a node may not have stored yet, and the due timers that
+have not fired. As long as the working copy holds all keys, this module also holds all timers."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, W
 
 PAGE = 4096  # how many timers are fetched at a time, with the state of their keys
 SWEPT = 256  # how many timers are dequeued together; after an event, the rest are put back
-MERGED = 16  # up to this many sorted timers per heap item, sorting beats the heap
-TRIM_FROM = 10_000  # how many changes are remembered before the stored ones are dropped
+MERGED = 16  # sort instead of using the heap, unless sorted timers outnumber it by this factor
+TRIM_FROM = 10_000  # with more remembered changes than this, those that the node has stored are dropped
 LONGEST_NAME = 200  # characters
-MOST_AT_END = 1000  # how many event timers one key's timers may set once time has ended
+MOST_AT_END = 1000  # after the final watermark, a key may set at most this many event timers
 NEVER = END_OF_TIME + 1
 SCALAR = {"int64": "int", "float64": "float", "bool": "bool"}  # maps the nodes' key type names to the names that timers use
 Item = Any
@@ -254,8 +254,8 @@ class Timers:
         yield from self._take(None)
 
     def _begin(self, until: int, stored: int) -> None:
-        """Marks timers as due if their time is at most the given time and they were set after the generation `stored`. The node
-        returns the other due timers.
+        """Marks as due the timers up to the given time that the node has not stored yet, because they were set after the
+        generation `stored`. The other due timers come from the node.
         """
         times, passed = self._times, []
         while times and times[0] <= until:
@@ -285,7 +285,7 @@ class Timers:
         self._trim_at = max(TRIM_FROM, 2 * len(table.entries))
 
     def _leaving(self, item: Item, stored: int) -> Entry | None:
-        """Returns a timer's change since the generation that the node has stored."""
+        """Returns a timer's entry if the timer has changed since the generation `stored`, and otherwise None."""
         entry = self.table.entries.get(item if type(item) is bytes else item[::-1])
         return entry if entry is not None and entry.generation > stored else None
 
@@ -403,7 +403,8 @@ class OperatorTime:
         return self._key_type
 
     def _may_set_at_end(self) -> bool:
-        """Counts a timer that is set after the final watermark. Such timers fire immediately, so they could set new ones forever.
+        """Counts a timer that is set after the final watermark, and reports whether the key may still set it. The number is
+        limited because such timers fire immediately, and so could set new ones forever.
         """
         if self.watermark() < END_OF_TIME:  # records still wait
             return True

@@ -21,7 +21,7 @@ from .typewalk import UNIONS, Known, Types, belongs, is_bare, parts
 
 log = logging.getLogger("holdfast")
 
-MISFITS = 100  # how many values may mismatch their annotations before msgspec is bypassed
+MISFITS = 100  # msgspec is bypassed once more values than this have mismatched their annotations
 SHAPES = 1000  # the maximum number of remembered shapes
 NO_LISTS = (str, bytes, bytearray, Mapping)  # although they can be iterated over
 TIME_HINTS: dict[type, tuple[Any, ...]] = {kind: (kind, kind | None) for kind in (date, datetime)}

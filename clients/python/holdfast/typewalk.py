@@ -249,7 +249,7 @@ class Types:
         self._look(type_, "it")
         names = Counter([form.name for form in FORMS.values()] + ["dict"] + [form.name for form in self.forms.values()])
         for kind, form in self.forms.items():
-            if names[form.name] > 1:  # whichever comes first today
+            if names[form.name] > 1:  # use full names, because the order of the classes may change
                 self.forms[kind] = form._replace(name=full_name(kind))
 
     def _look(self, type_: Any, place: str) -> None:

@@ -29,8 +29,8 @@ def numbered(nodes: Iterable[Any], spec: job.JobSpec) -> list[str]:
 
 
 def judge(uids: list[str], found: job.JobDescription | None) -> None:
-    """Rejects order-dependent uids in a new job. A job that already has state under such uids keeps that state, and needs the
-    same uids forever.
+    """Rejects uids that depend on the order of operators, if the job is new. A job that already has state under such uids only
+    gets a warning, because it needs the same uids to keep that state.
     """
     written = ", ".join(f'uid="{uid}"' for uid in uids)
     why = "several operators with state have no explicit uid, so only their order in the program identifies their state"

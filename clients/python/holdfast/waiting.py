@@ -30,8 +30,8 @@ SECOND_ARGUMENT, IS_REVISION = 1, 2  # the flags of a record
 SIGN = 1 << 63
 MOST_KEY_BYTES = 32 << 20  # the size limit of one key's map, which has to fit into the working copy
 ENTRY_BYTES = 64  # the overhead of an entry in state
-FAR_AHEAD = 86_400_000  # ms; a timestamp that is further ahead of the clock is wrong, and its record could wait forever
-RELEASED_AT_ONCE = 256  # records; a cut can come between two timers
+FAR_AHEAD = 86_400_000  # a timestamp this many ms ahead of the clock counts as wrong: its record could wait forever
+RELEASED_AT_ONCE = 256  # records released per timer, so that checkpoints can be cut in between
 NO_ROOM = (
     "the state is near a limit. Use a state backend with more room (state.backend.type: rocksdb), or align the sources, so that "
     "fewer records wait"

@@ -29,8 +29,8 @@ from .workingcopy import Entry
 EARLY, REVISE = "early", "revise:"
 """The name of the timers for early results, and the prefix of the timers for pending revisions. EARLY is followed by a colon and
 the start of the window if only the window's provisional inputs have changed."""
-MOST_KEPT = 1024  # how many parts kept only for revisions trigger a request to advance data time
-INPUTS_PER_SECOND = 20_000  # how many provisional inputs of a key make its early results a second apart
+MOST_KEPT = 1024  # a key with more closed parts than this asks the node to advance data time
+INPUTS_PER_SECOND = 20_000  # per this many provisional inputs of a key, its early results come a second further apart
 FARTHEST = 1 << 62  # the distance from 1970, in ms, beyond which a part cannot be stored
 SMALL = (int, float)  # accumulators that never grow
 NUMBER_BYTES = 24  # the maximum size of a number in JSON
@@ -78,8 +78,8 @@ class WindowOperator(Builtin):
     """The base of window operators. The state of a key consists of parts, which are slices, sessions or blocks.
 
     A window *fires* when the watermark reaches its last ms. It is *closed* when the watermark has also passed its allowed
-    lateness. It is *given up*, and its content is dropped, when the horizon has passed that time too. Between closing and giving
-    up, records revise its result.
+    lateness. It is *given up*, and its content is dropped, when the horizon has also passed its allowed lateness. A record that
+    arrives between closing and giving up revises the window's result.
 
     Provisional inputs are added to a part only once they are final. Results are computed from the parts and those inputs."""
 
@@ -286,8 +286,8 @@ class WindowOperator(Builtin):
             self._wake_early(EARLY)
 
     def _wake_early(self, name: str) -> None:
-        """Sets the timer for the next early results. Each result reads all provisional inputs, so many inputs make early results
-        rarer. Doubling the interval keeps the timers few.
+        """Sets the timer for the next early results. Each result reads all provisional inputs of the key, so the interval is
+        lengthened for a key with many inputs. It grows by doubling, which keeps the number of distinct timers small.
         """
         now, every = self._time.processing_time(), self._plan.early
         while self._inputs.exist and every < self._inputs.count() // INPUTS_PER_SECOND * 1000:
@@ -584,5 +584,7 @@ class WindowOperator(Builtin):
         return True
 
     def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
-        """Adds the parts from the former state, and sets their timers. Time had not yet reached `timer`."""
+        """Adds the parts from the former state, and sets their timers. `timer` is the time of the former state's timer, which had
+        not fired yet.
+        """
         raise NotImplementedError

@@ -26,7 +26,7 @@ ENTRY_BYTES = 150  # the approximate overhead of a key and a value in a dict
 PACKED = 1024  # how many entries become columns at a time, so that they are fetched from memory once
 REMOVED_BYTES = 32 << 10  # the size limit of the operand of one MAP_DELETE
 OPERAND_BYTES = 64 << 10  # the size limit of other operands on a list or map that may be large
-PROBED_KEYS = 4096  # how many keys are still fetched although the state is said to have begun empty
+PROBED_KEYS = 4096  # keys fetched to confirm that the state began empty, before fetching stops
 DIVIDED: Any = object()  # stands for a large list or map, which is read entry by entry
 
 Columns = tuple[bytes, list[int], bytes]
@@ -228,8 +228,8 @@ class Table:
                 dirty.append(entry)
 
     def change(self, entry: Entry, replaced: Any = None) -> Any:
-        """Returns the changes of a list or a map in this generation, for the caller to add to. This method can also replace the
-        value with other parts.
+        """Marks a list or a map as changed, and returns its pending changes in this generation for the caller to add to. If
+        `replaced` is given, those parts replace the whole value.
         """
         begun = entry.generation == self.generation
         if not begun:
@@ -242,8 +242,8 @@ class Table:
         return entry.change[1]
 
     def find(self, keys: Sequence[Any]) -> Sequence[Any]:
-        """Returns the entries of keys, with None for missing ones. This is bound by memory latency. Strings cache their hashes,
-        and with all hashes computed first, the loop is so short that the CPU looks up several keys at a time."""
+        """Returns the entries of keys, with None for missing ones. The lookups are limited by memory latency, so all hashes are
+        computed first, and strings cache them. The lookup loop is then so short that the CPU looks up several keys at a time."""
         if self.keys.known_type is not int:
             deque(map(hash, keys), 0)
         return list(map(self.entries.get, keys))
@@ -478,7 +478,9 @@ class WorkingCopy:
         return _monotonic_ms() + self._clock
 
     def arrival(self) -> int:
-        """Returns a number above the numbers of all earlier values, even from earlier attempts. Its upper bits hold the clock."""
+        """Returns an arrival number for a value. It is higher than the numbers of all earlier values, even those from earlier
+        attempts, because its upper bits hold the clock.
+        """
         self.arrivals = max(self.arrivals + 1, self.now() << 20)
         return self.arrivals
 

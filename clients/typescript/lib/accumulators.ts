@@ -6,9 +6,15 @@ import { hasReferences } from "./references.js"
 import type { Aggregate } from "./state.js"
 import type { Windows } from "./windows.js"
 
-/** The maximum number of windows per value for which each window keeps its own accumulator. */
+/**
+ * The maximum number of overlapping windows for which each window keeps its own accumulator. If a value belongs to more windows
+ * than this, the windows store their values instead.
+ */
 const MOST_ACCUMULATORS = 100
-/** The node rewrites the accumulators of a key with each batch. Beyond this size it is cheaper to store values. */
+/**
+ * The size above which a window stores its values instead of an accumulator. The node rewrites a key's accumulators with each
+ * batch, so large ones cost more than values.
+ */
 const ACCUMULATOR_BYTES = 256 << 10
 const FAILED = Symbol("a value could not be added")
 
@@ -49,7 +55,9 @@ export function accumulating<T, A>(f: Aggregate<T, A, unknown>, values: Codec<T>
     }
   }
 
-  /** A call without keys asks for values in the encoding in which they are stored. */
+  /**
+   * Handles a record of a call without keys. Such a call asks for each value in its stored encoding, so references are resolved.
+   */
   function record({ call, cells, references, reply, row }: Instance): undefined {
     if (call.keys) return
     const bytes = cells.values.bytes(row)

@@ -112,8 +112,8 @@ export function asyncStep<T, R>(edges: Edge[], codec: Codec<T>, f: AsyncFunction
 }
 
 /**
- * Keeps the results of `load` for the `size` most recently used keys (10,000 by default), each for `ttl` ms after it was
- * requested. Concurrent calls for a key share one request, and each gets a copy of the result. A request is forgotten if it
+ * Caches the results of `load` for the `size` most recently used keys (10,000 by default). Each result expires `ttl` ms after it
+ * was requested. Concurrent calls for a key share one request, and each gets a copy of the result. A request is forgotten if it
  * fails, or if the signal of a waiting caller aborts. The cache belongs to the process, and is not state.
  */
 export function cached<K extends string | number | bigint | boolean, V>(

@@ -1,4 +1,4 @@
-// The arguments and the results of the operators that the nodes know by their names (rule S32).
+// The arguments and the results of the built-in operators, which the nodes implement (rule S32).
 import { refuse } from "./codecs.js"
 import type { BuiltIn, DeepPartial } from "./generated/simple.js"
 

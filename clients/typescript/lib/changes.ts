@@ -22,7 +22,8 @@ type ChangeCodec<T> = Codec<Change<T>> & { readonly changes: RowType<T> }
 
 export function changeCodec<T>(of: RowType<T>): ChangeCodec<T> {
   const [part, instant] = [nullable(of.partial), nullable(timestamp)]
-  // Debezium sends null for previous values that it does not know, even in non-nullable columns.
+  // Removes the null fields of a previous row. Debezium sends null for values that it does not know, even in non-nullable
+  // columns.
   const known = (row: unknown) => row && Object.fromEntries(Object.entries(asObject(row)).filter(([, field]) => field !== null))
   const convert = (value: unknown) => {
     const { op, key = null, before = null, after = null, time = null } = asObject(value)

@@ -68,7 +68,7 @@ export class Receiver {
       signal.throwIfAborted()
       return { rejections: await this.work.deliver?.(batch, signal) }
     } catch (error) {
-      // The fields of an HTTP client's error may hold the request's credentials.
+      // Report only the message and the stack, because the other fields of an HTTP client's error may hold credentials.
       const [text, stack] = error instanceof Error ? [`${error.name}: ${error.message}`, error.stack] : [inspect(error)]
       if (!signal.aborted) this.warn(`a sink has failed, and will get the batch ${batch.id} again: ${stack ?? text}`)
       return { failure: text.slice(0, REASON_CHARACTERS) }

@@ -11,7 +11,10 @@ import { type DeepPartial, End, Found, type Log, type Plan, RunRequest, RunRespo
 import { type GrpcStream, openStream } from "./grpc.js"
 import { startSampler, type Times } from "./probe.js"
 
-/** Streams are numbered, so that a late reply to a call on one stream never reaches the next stream. */
+/**
+ * A message to the program's thread. Streams are numbered, so that a late reply to a call on one stream never reaches the next
+ * stream.
+ */
 export type ToProgram =
   | { call: Uint8Array; stream: number }
   | { log: Omit<Log, "timeMs"> }

@@ -43,7 +43,8 @@ export interface ConnectorSinkOptions<T> extends OperatorOptions, UpsertOptions<
 
 export function connectorSink<T>(options: ConnectorSinkOptions<T>, getsChanges: boolean): ConnectorSink {
   const { connector, target, key, deletes, changelog = (getsChanges && !!key) || undefined } = options
-  if (deletes && (!key?.length || changelog)) throw new TypeError("the option deletes needs a key, and a sink that takes rows instead of changes")
+  if (deletes && (!key?.length || changelog))
+    throw new TypeError("the option deletes needs a key, and a sink that takes rows instead of changes")
   return { connector, target, properties: propertiesOf({ key, changelog }, options.properties) }
 }
 

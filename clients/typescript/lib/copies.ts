@@ -22,7 +22,7 @@ export function hidesContent(prototype: object | null): boolean {
   return hiding.get(prototype) as boolean
 }
 
-/** Instances of these classes are not data that a function would modify. */
+/** The classes whose instances are shared instead of copied, because they are not data that a function would modify. */
 const NEVER_COPIED = [Error, RegExp, Promise, EventEmitter, EventTarget, WeakMap, WeakSet]
 const TREE_DEPTH = 32
 const TOO_DEEP = Symbol("the value may refer to itself")

@@ -27,7 +27,10 @@ function openSocket(address: string, access: Access): { socket: net.Socket; secu
   }
 }
 
-/** Connects to a node. `token` returns the token for a call, unless the token could be read in transit. */
+/**
+ * Connects to a node. The result's `token` function returns the token for a call, but never for a connection on which others
+ * could read it.
+ */
 export function dial(address: string, access: Access) {
   const { socket, secure, token } = openSocket(address, access)
   const options = { createConnection: () => socket, settings: { initialWindowSize: WINDOW_BYTES }, maxSessionMemory: 1024 }

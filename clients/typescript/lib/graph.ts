@@ -53,7 +53,7 @@ export class Tap<T> {
   handsOver = false
   /** The index, within its step, of the function that emits here. */
   emitter = 0
-  /** Whether the values have already passed another tap of the same function, so that a peek has seen them. */
+  /** Whether the values have already passed another tap of the same function. If so, a peek has already sampled them. */
   repeats = false
 
   /** If `given` is set, the values are still the call's input, decoded with that codec, and need not be sent back. */
@@ -79,7 +79,7 @@ export class Tap<T> {
     return pending
   }
 
-  /** Separate from `put`, where a closure would cost an allocation per value. */
+  /** Passes a value to several consumers. This is separate from `put`, where its closure would cost an allocation per value. */
   #fanOut(value: T, at: Instance): Pending {
     return each(this.#consumers as Next<T>[], (consumer) => consumer(value, at))
   }

@@ -41,7 +41,10 @@ export interface Timer {
  */
 export interface Context<K = undefined> {
   readonly key: K
-  /** The timestamp. Like the other two times, it is in ms since 1970 and needs the option `time` or `onTimer`. */
+  /**
+   * The timestamp of the current record or timer, in ms since 1970. Like `watermark` and `processingTime`, it is available only
+   * with the option `time` or `onTimer`.
+   */
   readonly timestamp: number
   /**
    * The watermark: -Infinity at first, and Infinity at the end of time. In `onTimer` it is the watermark that fired the
@@ -60,7 +63,9 @@ export interface Context<K = undefined> {
   emit<T>(to: SideOutput<T>, value: T): void
 }
 
-/** Undefined if the work is already done, so that synchronous functions do not allocate a promise. */
+/**
+ * A promise for unfinished work, or undefined if the work is done. This spares synchronous functions from allocating a promise.
+ */
 export type Pending = Promise<unknown> | undefined
 
 /** What the program does for a step. */

@@ -27,7 +27,9 @@ export interface Histogram {
  * reported.
  */
 export interface MetricGroup {
-  /** Returns a subgroup. Its name is the names of all enclosing groups and the given ones, joined by dots. */
+  /**
+   * Returns a subgroup. The subgroup's name consists of the names of all enclosing groups followed by `names`, joined by dots.
+   */
   addGroup(...names: string[]): MetricGroup
   counter(name: string): Counter
   /** Reports the result of `value`, which is called about once a second and cannot read keyed state. */

@@ -12,7 +12,10 @@ export const retryOf = (action?: RecordErrorAction) =>
 /** Thrown when a row does not fit its source's type, so that no retry or restart can help (rule S23). */
 export class UnreadableRow extends TypeError {}
 
-/** Reports whether a policy is a retry that does not apply to this error. A predicate that throws counts as returning false. */
+/**
+ * Reports whether a policy is a retry policy that does not apply to this error. A predicate that throws counts as returning
+ * false.
+ */
 export function declines(action: RecordErrorAction | undefined, error: unknown): boolean {
   try {
     return !(retryOf(action)?.if?.(error) ?? true)

@@ -66,7 +66,9 @@ export class Probe {
     }
   }
 
-  /** Only the first function of a step has a context, so all metrics belong to it. */
+  /**
+   * Returns a report for each function. All metrics go into the first report, because only a step's first function has a context.
+   */
   report(instance: number): FunctionReport[] {
     return this.names.map((name, i) => ({
       instance,

@@ -12,9 +12,15 @@ export function keepsPlainValues<T>(codec: Codec<T>): Codec<T> {
 /** Reports whether values of this codec may be replaced by references. */
 export const hasReferences = (codec: Codec<unknown>): boolean => jsonCodecs.has(codec)
 
-/** Even with six bytes for each character, an encoded value of this size is within all limits. */
+/**
+ * The size above which a value is encoded instead of stored as a reference. A value of this size stays within all size limits
+ * when it is encoded, even at six bytes per character.
+ */
 const VALUE_BYTES = 256 << 10
-/** Beyond this size, the values of a round are encoded, so that the node's memory limits apply to them. */
+/**
+ * The maximum total size of the values that are stored for one round. Further values are encoded and sent, so that the node's
+ * memory limits apply to them.
+ */
 const ROUND_BYTES = 32 << 20
 const [PART_BYTES, DEPTH] = [32, 32]
 const ZERO = 0x30

@@ -14,9 +14,15 @@ export interface Row {
 export type Change = { key: number; operation: Operation; value: Buffer | null; mapKey?: Buffer }
 type TimerChange = { key: number; operation: TimerOperation; time: bigint; name: string }
 
-/** A node accepts messages of up to 4 MiB. The margin leaves room for the frames of 256 outputs and 256 states. */
+/**
+ * The size limit of one message of a reply. A node accepts up to 4 MiB, and the margin leaves room for the frames of 256 outputs
+ * and 256 states.
+ */
 const MESSAGE_BYTES = 4 * 1024 * 1024 - 64 * 1024
-/** The largest state value, which is sent in a larger message. Some backends have lower limits, which the node checks. */
+/**
+ * The maximum size of a state value. Such a value may exceed the usual message size. Some backends have lower limits, which the
+ * node checks.
+ */
 export const STATE_BYTES = 16 * 1024 * 1024
 /** An upper bound on the size of a row's lengths, indexes and times. */
 const ROW_BYTES = 48

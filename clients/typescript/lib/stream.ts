@@ -188,11 +188,11 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Passes each value on once, when it can no longer change. Put it before anything that acts on the result of a window or a join,
-   * such as an alert. A result is provisional while records may still arrive that change it, for example because the clock has
-   * closed its window during a pause. `final` holds such a value for as long as necessary, and drops it if it is withdrawn. After
-   * `longestWait` ms it passes the value on anyway; if the result changes later, its new version is passed on too, and the job
-   * reports it. At the end of the input it passes on all that it holds.
+   * Delays each value until the value can no longer change, and then emits it once. Put `final` before anything that acts on the
+   * result of a window or a join, such as an alert. A result is provisional while records may still arrive that change it, for
+   * example because the clock has closed its window during a pause. `final` holds such a value for as long as necessary, and
+   * drops it if it is withdrawn. After `longestWait` ms it emits the value anyway. If the result changes later, the new version
+   * is emitted too, and the job reports the late change. At the end of the input it emits all remaining values.
    */
   final(options: OperatorOptions & { longestWait?: number } = {}): Stream<T> {
     const edges = new Stream(this.taps, this.codec).edges(0, encodeWith(this.codec))
@@ -324,7 +324,10 @@ export class Stream<T> extends Flow<undefined, T> {
     return sink
   }
 
-  /** Adds a sink that runs on the nodes. `write` runs in the step before the sink, which must then have the sink's policy. */
+  /**
+   * Adds a sink that runs on the nodes. `write` runs in the step before the sink, so that step must have the sink's policy for
+   * failed records.
+   */
   #sink(options: OperatorOptions, kind: DeepPartial<Step>, write: (row: Row, value: T) => unknown, mayChange = false): Sink {
     const apart = options.onRecordError || this.taps.some((tap) => tap.vertex.step.onRecordError)
     const values = apart ? new Stream(this.#under(options.onRecordError), this.codec) : this
@@ -344,7 +347,10 @@ export class Stream<T> extends Flow<undefined, T> {
     return new Stream(taps, same)
   }
 
-  /** Returns these values in steps that have the given policy, after applying any `rebalance` or `broadcast`. */
+  /**
+   * Returns taps for these values in steps that have the given policy. It adds a step where the policy differs, or where a
+   * `rebalance` or `broadcast` must be applied first.
+   */
   #under(onRecordError?: RecordErrorAction): Tap<T>[] {
     if (this.route.partitioning) return [this.#inNewStep({ onRecordError })]
     return this.taps.map((tap) => {
@@ -481,9 +487,9 @@ export class KeyedStream<K, T> extends Flow<K, T> {
   }
 
   /**
-   * Drops a value if its key had an earlier value less than `ttl` ms before, in event time. A dropped value also restarts the
-   * `ttl`. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the order of
-   * arrival.
+   * Drops a value if another value with the same key occurred less than `ttl` ms earlier in event time. A dropped value also
+   * restarts the `ttl`. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever
+   * the order of arrival.
    */
   distinct(options: OperatorOptions & { ttl: number }): Stream<T> {
     const operator = { name: "distinct", properties: { "ttl-ms": `${duration(options.ttl)}` } }
@@ -500,7 +506,7 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     return this.#join(right, how, true)
   }
 
-  /** Adds an operator that the nodes know by its name. Each of its records is a list that holds a value and its fields. */
+  /** Adds a built-in operator, which the nodes implement. Each of its records is a list that holds a value and its fields. */
   #builtIn<R>(options: OperatorOptions, { operator, fields, result }: BuiltInCall<T, R>): Stream<R> {
     const edges = this.edges(0, (row, value) => {
       row.value = pack([this.codec.encode(value), ...(fields?.(value) ?? [])].map(toBuffer))

@@ -23,7 +23,9 @@ import { isStateless, isWithdrawn, type Lags, lagsOf, longestWaitOf, unstamped }
 import { type Clock, final, type Host, type Item, type Keyed, window } from "./testwindows.js"
 
 type Entry = { value: Buffer; mapKey: Buffer | null; written: number }
-/** If `waits` is set, a timer fires only when the watermark rises. */
+/**
+ * A timer of a step. If `waits` is set, the timer fires only when the watermark advances, even if its time has already passed.
+ */
 type Due = { step: number; time: number; clock: Clock; waits: boolean; owner?: string; fire(): Promise<void> }
 /** A record that waits for an earlier timer of its key. */
 type Waiting = { item: Item; argument: number }
@@ -62,7 +64,9 @@ export class TestRun {
   readonly #lags: Lags[]
   readonly #strict: boolean
   #clock = 0
-  /** Whether the current record has changed state or taken several paths, which only a node can undo. */
+  /**
+   * Whether the current record has changed state or gone to several steps. Unlike a node, the test run cannot undo such effects.
+   */
   #hasEffects = false
   /** The errors of the records that were skipped or became dead letters so far. */
   readonly failures: unknown[] = []
@@ -128,7 +132,8 @@ export class TestRun {
     idleUntil?: number
     clock?: number
   }): Promise<void> {
-    if (this.#strict && idleUntil > watermark) throw new Error("in strict time, only records move event time: call watermark() instead")
+    if (this.#strict && idleUntil > watermark)
+      throw new Error("in strict time, only records move event time: call watermark() instead")
     this.#clock = Math.max(this.#clock, clock)
     for (const [step, times] of this.#times.entries()) {
       for (const keyed of this.#keyed[step]?.values() ?? []) await keyed.settle?.()
@@ -250,7 +255,10 @@ export class TestRun {
     }
   }
 
-  /** Calls a function under its policy. A skipped record has no answers. A retry adds up its delays without actually waiting. */
+  /**
+   * Calls a function under its policy. A skipped record has no answers. Retries do not actually wait, but their delays count
+   * toward the timeout.
+   */
   async #attempt(step: number, call: Call): Promise<Answer[]> {
     const { policy, jobPolicy = this.job.plan.settings["execution.record-errors.action"] === "skip" ? "skip" : "fail" } =
       this.job.works[step] ?? {}
@@ -338,7 +346,10 @@ export class TestRun {
     }
   }
 
-  /** The watermark that the function sees stays below `ceiling` and below the timestamps of waiting records. */
+  /**
+   * Calls a step's function. The watermark that the function sees stays below `ceiling` and below the timestamps of waiting
+   * records.
+   */
   async #call(step: number, item: Item, keyed: boolean, call: DeepPartial<Call>, ceiling = Infinity): Promise<void> {
     const id = idOf(step, item)
     const watermark = Math.min(this.#now(step, "event"), ceiling, (this.#waiting.get(id)?.[0]?.item.time ?? Infinity) - 1)

@@ -39,8 +39,8 @@ function intervalJoin({ leftOuter, lowerMs, upperMs }: Join, host: Host): Keyed 
   }
 
   /**
-   * If a value is behind the watermark, its partner is probably in the same backlog, so it waits as long as a current value
-   * would.
+   * Schedules the unmatched result of a left value. If the value is behind the watermark, its partner is probably in the same
+   * backlog, so the value waits as if its time were the current watermark.
    */
   function awaitPartner(left: Kept, promptly: boolean): void {
     const due = left.time + (host.strict ? Math.max(upper, 0) : upper)
@@ -127,7 +127,8 @@ function asOfJoin({ leftOuter }: Join, host: Host): Keyed {
       if (waits && !isWithdrawn(item)) await emit(item)
       waits = false
     }
-    // If a value is behind the watermark, its row may be in the same backlog, so it waits for whichever time advances first.
+    // If a value is behind the watermark, its row may be in the same backlog, so the value waits until the watermark or data time
+    // advances.
     host.at(item.time > host.now() || item.label?.stamp ? item.time : host.now() + 1, "event", first)
     host.at(item.time, "data", () => first())
   }

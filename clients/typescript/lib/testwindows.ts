@@ -131,7 +131,10 @@ export function panes(
   return { take, settle }
 }
 
-/** Holds provisional values until they are final, or for `longestWait` ms. Before a sink, requested results pass at once. */
+/**
+ * Holds provisional values until they are final, or for `longestWait` ms. In front of a sink, results within the allowed lateness
+ * are emitted immediately.
+ */
 export function final(longestWait: number, forSink: boolean, host: Host, pass: (item: Item) => Promise<void>): Keyed {
   const passed = new Set<Stamp>()
   const hasChanged = (stamp: Stamp): boolean => stamp.replaces.some((old) => passed.has(old) || hasChanged(old))

@@ -53,9 +53,9 @@ export function revision(row: Buffer | null): Pick<WindowResult<never, never>, "
 }
 
 /**
- * Defines which values of a key match: those in the same `window`; those whose times differ by an amount `between` two bounds; or
- * each left value and a row of a `table`, either the latest row or the row as of the value's time. A row for which `deletes`
- * returns true is removed.
+ * Defines which values of a key match. With `window`, values match if they are in the same window. With `between`, they match if
+ * their times differ by an amount between two bounds. With `table`, each left value matches the latest row, or the row as of the
+ * value's time. A row for which `deletes` returns true is removed from the table.
  */
 export type JoinOptions<R> = OperatorOptions &
   ({ window: Windows } | { between: [lower: number, upper: number] } | { table: "newest" | "as-of"; deletes?(row: R): boolean })

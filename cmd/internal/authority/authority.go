@@ -29,7 +29,7 @@ const Validity = 365 * 24 * time.Hour
 
 const (
 	authorityValidity = 10 * Validity
-	// skew backdates certificates, so that machines whose clocks are slightly behind accept them.
+	// skew is how far certificates are backdated, so that machines whose clocks are slightly behind accept them.
 	skew = time.Hour
 )
 

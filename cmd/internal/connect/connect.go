@@ -29,7 +29,8 @@ const (
 	// minTry and maxTry bound the timeout of a single attempt. Each address gets a share of the total retry time, so that a frozen
 	// node does not use up all of it.
 	minTry, maxTry = 500 * time.Millisecond, 5 * time.Second
-	// slowTry is the attempt timeout for a call that has to wait for unresponsive nodes.
+	// slowTry is the timeout of a single attempt in DoSlowly. It is long because the called node may have to wait for unresponsive
+	// nodes.
 	slowTry = 20 * time.Second
 	// roundPause is the pause between two rounds over all addresses.
 	roundPause = 100 * time.Millisecond
@@ -135,8 +136,8 @@ func (c *Cluster) Patience() time.Duration { return c.patience }
 // Call is a function that makes one RPC to one node.
 type Call func(context.Context, grpc.ClientConnInterface) error
 
-// Do runs `call` on one node after another, until a node gives an answer other than "not me" or "not now". `call` must be safe to
-// repeat. Reads always are, and changes carry a request id for this purpose. The error is an *exit.Error.
+// Do runs `call` on one node after another, until `call` succeeds or fails with an error that a retry cannot fix. `call` must be
+// safe to repeat. Reads always are, and changes carry a request id for this purpose. The error is an *exit.Error.
 func (c *Cluster) Do(ctx context.Context, call Call) error {
 	share := c.patience / time.Duration(len(c.conns))
 	return c.do(ctx, min(max(share, minTry), maxTry), call)
@@ -246,8 +247,8 @@ func preferReason(a, b error) error {
 	return b
 }
 
-// explain turns the last error into a message for the user. A node without a leader lets calls time out, so the timeout alone does
-// not explain the cause.
+// explain turns the last error of a call into a message for the user. A timeout alone does not reveal the cause, because calls also
+// time out on a node that has no leader.
 func (c *Cluster) explain(ctx context.Context, last error) error {
 	if exit.Reason(last) != "" {
 		return exit.FromRPC(last)

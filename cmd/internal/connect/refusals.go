@@ -34,7 +34,7 @@ type refusals struct {
 	since time.Time
 }
 
-// over reports whether all addresses have refused connections for too long. It is called after each round of tries.
+// over reports whether all addresses have refused connections for longer than RefusedGrace. It is called after each round of tries.
 func (r *refusals) over(c *Cluster) bool {
 	if !c.allRefuse() {
 		r.since = time.Time{}

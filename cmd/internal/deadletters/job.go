@@ -24,7 +24,8 @@ type Options struct {
 	AcceptLate bool
 	// IncludeObsolete also replays records that the job has read again.
 	IncludeObsolete bool
-	// Properties configure the Kafka client. If they are nil, only the brokers of the job's specification are used.
+	// Properties configure the Kafka client. If they are nil, the client gets only the broker addresses from the job's
+	// specification.
 	Properties map[string]string
 }
 
@@ -59,7 +60,7 @@ func Of(d *holdfastv1.JobDescription, newest *holdfastv1.Checkpoint, o Options) 
 		}
 	}
 	if own := slices.DeleteFunc(slices.Clone(j.topics), func(t topic) bool { return t.brokers != o.Properties[bootstrapServers] }); len(own) > 0 {
-		j.topics = own // the caller's properties are for one cluster
+		j.topics = own // the caller's properties apply to only one Kafka cluster
 	}
 	return j, j.check()
 }

@@ -51,7 +51,7 @@ func (l Letter) Header(name string) string {
 	return ""
 }
 
-// Unit returns the kind of thing that failed. Letters written by earlier releases do not record the kind.
+// Unit returns the kind of item that failed. It returns "record" for letters from earlier releases, which do not store the kind.
 func (l Letter) Unit() string { return cmp.Or(l.Header("unit"), "record") }
 
 // Place is the position of a record in Kafka.
@@ -76,8 +76,8 @@ func (l Letter) Origin() *Place {
 // digest identifies a failed record, even if its topic has been deleted and recreated.
 type digest [16]byte
 
-// `receipt` returns a digest that identifies the failure, not just the record. A record that fails again in a later reading needs a
-// new copy.
+// `receipt` returns a digest that identifies the failure, not just the record. If the job rereads a record and the record fails
+// again, the new failure gets a different digest and is replayed separately.
 func (l Letter) receipt() digest { return l.digest(l.Header("reading")) }
 
 func (l Letter) digest(reading string) digest {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// keptFetches is the maximum number of partitions whose last fetch stays in memory.
+// keptFetches is the maximum number of partitions whose most recently fetched batch is cached.
 const keptFetches = 64
 
 var errGone = errors.New("the topic no longer has the record")
@@ -20,8 +20,8 @@ var errGone = errors.New("the topic no longer has the record")
 // originals reads failed records from the topics of a job's sources (D5).
 type originals struct {
 	properties map[string]string
-	// `fetched` holds the last fetch of each partition, keyed by a Place without an offset. This helps because failed records tend
-	// to be adjacent.
+	// `fetched` caches the most recently fetched batch of each partition, because failed records tend to be adjacent. The key is a
+	// Place without an offset.
 	fetched map[Place][]*kgo.Record
 }
 

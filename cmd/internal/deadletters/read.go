@@ -19,7 +19,8 @@ import (
 const (
 	// kafkaWait is the timeout for each exchange with Kafka.
 	kafkaWait = 30 * time.Second
-	// maxDigests is the maximum number of records that are remembered for one topic.
+	// maxDigests is the maximum number of letters or receipts that are tracked for one topic. Reading a topic that has more fails
+	// with an error.
 	maxDigests = 5_000_000
 )
 

@@ -138,7 +138,7 @@ func (r *copier) transact(ctx context.Context, records []*kgo.Record) error {
 	for _, record := range records {
 		r.client.Produce(ctx, record, first.Promise())
 	}
-	if err := r.client.Flush(ctx); err != nil { // unlike ProduceSync, it gives up on a broker that never answers
+	if err := r.client.Flush(ctx); err != nil { // unlike ProduceSync, Flush gives up on a broker that never answers
 		return err
 	}
 	err := first.Err()

@@ -52,7 +52,7 @@ func (j *Job) readAgain(l Letter) bool {
 	readings, p := j.description.GetReadings(), l.Origin()
 	last := replay.LastReading(readings, p.Topic, uint32(p.Partition), p.Offset)
 	if l.Header("reading") == "" && last == 0 {
-		return readings[0].GetGeneration() != 1 // 0.2.0 clients do not record the reading, but this is the first reading
+		return readings[0].GetGeneration() != 1 // 0.2.0 clients omit the "reading" header, but the job has had only one reading
 	}
 	return slices.IndexFunc(readings, func(r *holdfastv1.Reading) bool { return r.GetId() == l.Header("reading") }) < last
 }
@@ -72,8 +72,8 @@ func (j *Job) mayReadAgain(p *Place) bool {
 	return false
 }
 
-// `repeats` returns the reason why a copy in the given topic may be counted twice, even though the failed chain has undone the
-// record (D7). It returns "" if there is no such risk.
+// `repeats` returns the reason why copying the letter's record to the given topic may count the record twice (D7). The failed chain
+// has undone its own work on the record, but other operators may have processed it. `repeats` returns "" if there is no such risk.
 func (j *Job) repeats(l Letter, topic string) string {
 	if uid := l.Header("fan-out"); uid != "" {
 		return fmt.Sprintf("operator %q may have made several values of the record, of which only one has failed", uid)

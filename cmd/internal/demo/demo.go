@@ -22,7 +22,7 @@ import (
 const (
 	nodeCount = 3
 	jobName   = "CheckpointExample"
-	// These names match those of the example program.
+	// stateUID and stateName match the names in the example program.
 	stateUID  = "stateful-mapper"
 	stateName = "CheckpointExample"
 
@@ -191,7 +191,7 @@ func (d *demo) startTraffic(ctx context.Context) (err error) {
 	if d.traffic, err = newTraffic(d.broker.ListenAddrs(), d.cfg.RecordsPerSecond); err != nil {
 		return err
 	}
-	// The traffic outlives this step, and runs until the drain.
+	// The traffic outlives this step, and runs until `drain` stops it.
 	d.traffic.start(context.WithoutCancel(ctx))
 	d.say("%g records a second are written from here on, whatever dies", d.cfg.RecordsPerSecond)
 	if err := d.settle(ctx); err != nil {

@@ -134,7 +134,8 @@ func (d *demo) nextCheckpoint(ctx context.Context, k *Kill) (int64, error) {
 	return ended - k.at.UnixMilli(), nil
 }
 
-// settle waits for the second checkpoint from now, because the first may already have begun.
+// settle waits for a checkpoint that begins after this call. That is the second checkpoint from now, because the first may already
+// have begun.
 func (d *demo) settle(ctx context.Context) error {
 	job, err := d.describe(ctx)
 	if err != nil {
@@ -230,7 +231,7 @@ func (d *demo) killOperator(ctx context.Context) error {
 	return nil
 }
 
-// midway waits until half a second's worth of records has been counted since the previously awaited checkpoint.
+// midway waits until the job has counted half a second's worth of records since the last checkpoint that the demo waited for.
 func (d *demo) midway(ctx context.Context) error {
 	before, _ := d.watch.count()
 	return d.until(ctx, "some records after the checkpoint", func(context.Context) (bool, error) {

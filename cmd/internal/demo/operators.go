@@ -102,8 +102,8 @@ func running(job *holdfastv1.JobDescription) *holdfastv1.SubtaskDescription {
 	return nil
 }
 
-// `worker` returns the counting process. This is the process whose id is in the subtask's instance, or else the process that
-// printed last.
+// `worker` returns the process that runs the subtask s. It looks for a process whose id is part of the subtask's instance id. If
+// there is none, it returns the process that printed last.
 func (d *demo) worker(s *holdfastv1.SubtaskDescription) (supervise.Process, error) {
 	all := d.super.Processes()
 	var files []string

@@ -105,7 +105,7 @@ func (w *watcher) read(path string, now time.Time) error {
 	}
 }
 
-// take handles one line. The checker reports malformed lines.
+// take processes one output line. It leaves malformed lines for the checker to report.
 func (w *watcher) take(path, text string, now time.Time) {
 	m := line.FindStringSubmatch(text)
 	if m == nil {

@@ -40,14 +40,14 @@ type Report struct {
 	// ExtraKeys counts the words that appear in the state or the output but were never produced.
 	ExtraKeys int64 `json:"extra_keys"`
 	Malformed int64 `json:"malformed"`
-	// Replicas and ReplicasEqual come from the cluster's own comparison.
+	// Replicas and ReplicasEqual are the result of the cluster's comparison of its own replicas.
 	Replicas      int  `json:"replicas"`
 	ReplicasEqual bool `json:"replicas_equal"`
 	// Problems describes what is wrong, in at most maxProblems entries.
 	Problems []string `json:"problems,omitempty"`
 }
 
-// maxProblems keeps the report readable when everything is wrong.
+// maxProblems is the maximum number of problems that a Report lists. The limit keeps the report readable when everything is wrong.
 const maxProblems = 20
 
 // Check compares the topic, the state and the printed output. It fills in all of Report except the replicas.

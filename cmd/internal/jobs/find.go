@@ -13,8 +13,8 @@ import (
 // leastBeginning is the minimum length of an id prefix that identifies a job.
 const leastBeginning = 4
 
-// Meant returns the id of the job whose id starts with the given word. If there is none, it returns "", and the error may
-// suggest a similar name.
+// Meant returns the id of the job whose id starts with the given word. If no job or several jobs match, it returns "", and the
+// error may suggest a similar name.
 func Meant(ctx context.Context, c *connect.Cluster, word string) (id string, err error) {
 	list, err := List(ctx, c)
 	if err != nil {
@@ -85,8 +85,8 @@ func distance(a, b string) int {
 	return row[len(b)]
 }
 
-// Restarts counts the attempts that followed a failed or lost attempt. An attempt that followed a stop by the user does not
-// count, as far as the job's history shows.
+// Restarts returns the number of restarts that followed a failed or lost attempt. It leaves out the restarts that the job's
+// exceptions attribute to a stop by the user.
 func Restarts(d *holdfastv1.JobDescription) uint64 {
 	n := d.GetSummary().GetRestarts()
 	for _, e := range d.GetExceptions() {

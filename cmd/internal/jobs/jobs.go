@@ -33,7 +33,7 @@ func Call[T any](ctx context.Context, c *connect.Cluster, call func(context.Cont
 // askAllWait is how long a node may take to collect the answers of all nodes, some of which may be down.
 const askAllWait = 10 * time.Second
 
-// AskAll is like Call, for a call in which the node asks all other nodes. It allows the given time in addition to the usual limit.
+// AskAll is like Call, for a call in which the node asks all other nodes. The call's timeout is askAllWait plus `wait`.
 func AskAll[T any](ctx context.Context, c *connect.Cluster, wait time.Duration, call func(context.Context, holdfastv1.JobServiceClient) (T, error)) (answer T, err error) {
 	err = c.DoWithin(ctx, askAllWait+wait, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
 		answer, err = call(ctx, holdfastv1.NewJobServiceClient(conn))

@@ -21,7 +21,7 @@ import (
 // MaxNodes is the maximum size of a local cluster. It is limited by the port layout of --base-port.
 const MaxNodes = 9
 
-// stopGrace is how long a node may take to drain.
+// stopGrace is how long a node may take to shut down after SIGTERM before it is killed.
 const stopGrace = 15 * time.Second
 
 // Cluster manages the nodes in one directory. It is safe for concurrent use.
@@ -31,8 +31,8 @@ type Cluster struct {
 	Bound bool
 	// Flags are passed to each node that is started, in addition to its own flags.
 	Flags []string
-	// NoCheckpointDir keeps the nodes from giving CheckpointDir to jobs, so a job without storage settings keeps its state in the
-	// log.
+	// NoCheckpointDir stops the nodes from using CheckpointDir as the default checkpoint directory. A job without storage settings
+	// then keeps its state in the log.
 	NoCheckpointDir bool
 
 	mu     sync.Mutex

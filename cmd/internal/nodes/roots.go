@@ -34,7 +34,8 @@ func (c *Cluster) checkpointEnv() []string {
 	return []string{config.Variable(key) + "=" + c.CheckpointDir()}
 }
 
-// checkRoot refuses a URL that a node would refuse, or would read as two roots.
+// checkRoot refuses a URL that is not a valid storage root. It also refuses a URL with a comma, which a node would read as two
+// roots.
 func checkRoot(url string) error {
 	if _, err := storage.ParseLocation(url); err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)
@@ -76,7 +77,8 @@ func (c *Cluster) Disallow(urls ...string) error {
 	})
 }
 
-// rootArgs returns the flag with the allowed roots. A root must exist when a node starts.
+// rootArgs returns the flag that lists the allowed roots. It also creates the cluster's own checkpoint and savepoint directories,
+// because a root must exist when a node starts.
 func (c *Cluster) rootArgs() ([]string, error) {
 	roots := slices.Clone(c.roots)
 	for _, own := range []string{c.CheckpointDir(), c.SavepointDir()} {
@@ -94,7 +96,8 @@ func (c *Cluster) rootArgs() ([]string, error) {
 	return []string{"--storage-allowed-roots", strings.Join(roots, ",")}, nil
 }
 
-// Replace records which context was current before this cluster, and returns the previous record. An empty name clears the record.
+// Replace records the name of the context that was current before this cluster became current. It returns the previously recorded
+// name. An empty name clears the record.
 func (c *Cluster) Replace(context string) (before string, err error) {
 	err = c.locked(func() error {
 		before, c.replaced = c.replaced, context

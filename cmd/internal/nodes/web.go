@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// anyPort lets a node take a free port.
+// anyPort is a listen address that lets a node choose a free port.
 const anyPort = "127.0.0.1:0"
 
 // daemonFile is the file that a node writes into its data directory once the node answers requests.
@@ -26,7 +26,8 @@ func (n Node) daemonFile() (f daemonFile) {
 	return f
 }
 
-// webArgs returns the flags that open REST and the console at their previous addresses, so that an open page finds the node again.
+// webArgs returns the flags that make a node serve REST and the console at their previous addresses, so that an open browser page
+// can reconnect.
 func (n Node) webArgs() []string {
 	before := n.daemonFile()
 	return []string{"--rest-listen", freeAgain(before.RESTAddress), "--console-listen", freeAgain(before.ConsoleAddress)}

@@ -60,7 +60,7 @@ func (e Exit) String() string {
 func Start(spec Spec) (*Process, error) {
 	cmd := exec.Command(spec.Path, spec.Args...)
 	cmd.Env = append(os.Environ(), spec.Env...)
-	// A typed nil in these interfaces would not be nil.
+	// Assign only non-nil files, because an interface that holds a nil *os.File is not nil.
 	if spec.Stdout != nil {
 		cmd.Stdout = spec.Stdout
 	}
@@ -81,11 +81,11 @@ func Start(spec Spec) (*Process, error) {
 	return p, nil
 }
 
-// identityLimit is far more than exec needs to put the arguments in place.
+// identityLimit is how long to wait for a new process to have its command line. exec needs far less time.
 const identityLimit = time.Second
 
-// awaitIdentity waits until the process has its command line, by which Is recognizes it. The call that starts a process returns in
-// the middle of exec, before the command line is in place.
+// awaitIdentity waits until the process has its command line, which Is uses to recognize the process. The wait is needed because
+// starting a process returns in the middle of exec, before the command line is in place.
 func (p *Process) awaitIdentity() {
 	deadline := time.Now().Add(identityLimit)
 	for p.Alive() && time.Now().Before(deadline) {

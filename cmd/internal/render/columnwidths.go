@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// shortID is the number of digits, out of an id's 32, that a narrow terminal shows. Commands accept such a prefix.
+	// shortID is how many of an id's 32 digits a narrow terminal shows. Commands accept such a prefix.
 	shortID = 8
 	// leastCell is the minimum width to which a column is truncated.
 	leastCell = 10

@@ -22,8 +22,8 @@ func Size(w io.Writer) (columns, rows int) {
 	return int(size.Col), int(size.Row)
 }
 
-// Wrap breaks a text between words so that no line, including the indent of later lines, is longer than `width`. A command in
-// backquotes counts as one word. A width of 0 leaves the text unchanged.
+// Wrap breaks a text between words so that no line is longer than `width`. Lines after the first are indented by `indent`, which
+// counts towards the width. A command in backquotes counts as one word. A width of 0 leaves the text unchanged.
 func Wrap(text string, width, indent int) string {
 	if width <= indent+10 {
 		return text

@@ -36,7 +36,8 @@ type Config struct {
 	Restart bool
 	// MinDelay and MaxDelay limit the pause before a restart. The pause doubles with each failure that comes soon after a start.
 	MinDelay, MaxDelay time.Duration
-	// GiveUp ends the run after this many consecutive processes have each lived for less than the constant `steady`. 0 means never.
+	// GiveUp is the number of consecutive short-lived processes after which the run ends. A process is short-lived if it exits
+	// before `steady` has passed. 0 means that the run never gives up.
 	GiveUp int
 	// Over is called when a process has ended, with the number of consecutive exits in its slot. It returns true if no replacement
 	// is needed. If Over is nil, only failed processes are replaced.
@@ -57,7 +58,8 @@ type Config struct {
 // steady is how long a process must live to reset the count of consecutive failures.
 const steady = 10 * time.Second
 
-// Reporting an exit takes at most reportLimit. If the user is waiting for the run to end, it takes at most lastReportLimit.
+// reportLimit is the timeout for reporting a process's exit to the cluster. lastReportLimit applies instead while the user is
+// waiting for the run to end.
 const (
 	reportLimit     = 10 * time.Second
 	lastReportLimit = 2 * time.Second
@@ -95,7 +97,7 @@ type Process struct {
 // ErrGaveUp is returned by Run when processes fail as soon as they start.
 var ErrGaveUp = errors.New("the program ends as soon as it starts")
 
-// Supervisor runs a Config.
+// Supervisor starts and restarts the processes that a Config describes.
 type Supervisor struct {
 	cfg          Config
 	submissionID string

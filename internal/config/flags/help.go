@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Lines of the help fit a terminal of this width, and texts begin at this column.
+// helpWidth is the terminal width that the help must fit. helpColumn is the column at which the description of a flag begins.
 const (
 	helpWidth  = 80
 	helpColumn = 32

@@ -95,8 +95,8 @@ func (s Spec) number(property, what string, most int64) (int64, error) {
 	return n, nil
 }
 
-// `computes` describes the operator for its definition. A new version of a program takes over the operator's state only if this
-// text stays the same, so `settings` must include every property on which the stored state depends.
+// `computes` returns the text that describes the operator in its definition. A new version of a program takes over the operator's
+// state only if this text stays the same, so `settings` must include every property on which the stored state depends.
 func (s Spec) computes(settings ...string) string {
 	words := append([]string{s.Name}, settings...)
 	if typ := s.Properties[TypeProperty]; typ != "" {

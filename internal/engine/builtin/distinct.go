@@ -268,7 +268,8 @@ func (d *distinct) update(at int64, revision, final bool) error {
 	return d.emitResult(at, bytes.Clone(record), revision || emitted)
 }
 
-// `remember` stores what later updates need to know about the result for the given timestamp.
+// `remember` records the hash of a provisional result in `emitted`, so that later updates can tell whether the result has changed.
+// It removes the entry once the result is withdrawn or final.
 func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error {
 	if !withdrawn && !final {
 		if err := d.op.Time.Set(slot.DataTime, at, resultTimers, true); err != nil {
@@ -292,7 +293,7 @@ func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error 
 	return d.runs.put(own)
 }
 
-// emitResult emits a record with its own time. A failure downstream affects only this result.
+// emitResult emits a record with the timestamp `at`. A failure downstream affects only this result.
 func (d *distinct) emitResult(at int64, record []byte, revision bool) error {
 	label := slot.Plain
 	switch {

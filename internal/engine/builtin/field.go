@@ -72,8 +72,8 @@ func compareNumbers(a, b []byte) int {
 	case x != y || x == 0 || math.IsInf(x, 0):
 		return cmp.Compare(x, y)
 	}
-	// Different numbers may round to the same float64. The range of float64 bounds their exponents, and therefore the size of these
-	// fractions.
+	// Different numbers may round to the same float64. The range of float64 bounds their exponents, and therefore the size of their
+	// exact values as big.Rat.
 	exactX, isX := new(big.Rat).SetString(string(a))
 	exactY, isY := new(big.Rat).SetString(string(b))
 	if !isX || !isY {

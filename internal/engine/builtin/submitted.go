@@ -34,8 +34,8 @@ func AddSubmitted(g *chain.Graph, o *holdfastv1.Operator, job []*holdfastv1.Oper
 	return out.Node, nil
 }
 
-// Complete adds the states of an operator that a program leaves to the nodes, and completes its definition. The program therefore need
-// not know how the operator works.
+// Complete fills in the states and the definition of a built-in operator that the nodes run for a program. The program therefore
+// need not know how the operator works.
 func Complete(o *holdfastv1.Operator) error {
 	g := chain.NewGraph()
 	g.Log = slog.New(slog.DiscardHandler)

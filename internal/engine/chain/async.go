@@ -43,8 +43,8 @@ type asyncCall[IN, OUT any] struct {
 	done   chan struct{}
 }
 
-// asyncStage starts the calls of later values while it waits for the current one. Any checkpoint taken meanwhile precedes those
-// values, so no call is ever stored.
+// asyncStage runs the calls of an Async operator. While it waits for the current value's call, it starts the calls for later
+// values. A checkpoint taken during the wait precedes those values, so no call is ever stored.
 type asyncStage[IN, OUT any] struct {
 	unkeyedStage[*asyncCall[IN, OUT]]
 	ctx      context.Context

@@ -55,7 +55,7 @@ func (c *Combined) append(dst []byte) []byte {
 // combinedBytes is the size of an encoded Combined, whose accumulator is always a number.
 const combinedBytes = 4 + 4 + 8
 
-// spanBytes is the size of the two timestamps that may follow.
+// spanBytes is the size of the two timestamps that follow an encoded Combined if Spans is set.
 const spanBytes = 8 + 8
 
 var errCombined = errors.New("a record has extra bytes after its value: another version of the program wrote it, perhaps for a window that this version does not have")

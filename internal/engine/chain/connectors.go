@@ -114,7 +114,8 @@ func (l rowLetters) Put(letter *sink.Record) error {
 	return l.RecordOutput.Put(&sink.Record{Value: value, Timestamp: letter.Timestamp})
 }
 
-// maxLetterCell limits the key and the value in a row, so that the row fits into a message even if each byte has to be escaped.
+// maxLetterCell is the size in bytes at which the key and the value in a dead-letter row are truncated. The row then fits into a
+// message even if each byte has to be escaped.
 const maxLetterCell = 256 << 10
 
 // legibleValue returns the value of a failed record from another subtask in a form that people and other programs can read.

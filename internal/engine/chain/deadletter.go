@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// headerPrefix starts the names of the headers that say why a record is a dead letter.
+// headerPrefix is the name prefix of the headers that say why a record is a dead letter.
 const headerPrefix = "__holdfast.errors."
 
 // deadLetters holds the sinks for records that fail in a chain. The route with an empty source is used for records whose source is

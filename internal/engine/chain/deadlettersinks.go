@@ -122,7 +122,7 @@ func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, err
 	return to, err
 }
 
-// bootstrapServers is the property by which Kafka clusters are told apart.
+// bootstrapServers is the name of the Kafka property that is used to tell clusters apart.
 const bootstrapServers = "bootstrap.servers"
 
 // readsSink reports whether the source reads the records that the sink writes.

@@ -243,7 +243,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		}
 		return out.PutRow(k, value, b.Task.Timestamp(), subtask, from)
 	}
-	// A failed record cannot be removed from an accumulator.
+	// Combine values only if no Guard handles failures, because a failed record cannot be removed from an accumulator.
 	if c.to.combining() != nil && c.to.combining().New != nil && codec.Delimited() && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
 		return combiningInput(b, here, c, send), nil
 	}

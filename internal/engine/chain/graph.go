@@ -24,7 +24,8 @@ type Graph struct {
 	StrictTime               bool
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
-	// Withdrawals is false for a program in the simple mode whose client does not support withdrawals.
+	// Withdrawals reports whether the program can handle withdrawals. It is false only for a program in the simple mode whose
+	// client does not support withdrawals.
 	Withdrawals bool
 	// NeedsWithdrawals is set if the program asks for final results, which a cluster without withdrawals cannot provide.
 	NeedsWithdrawals bool

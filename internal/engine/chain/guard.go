@@ -262,7 +262,7 @@ func (g *Guard) UndoTo(m *Mark) {
 	g.task.Runtime.UndoTo(&m.runtime)
 }
 
-// retryLogEvery bounds how often retries are logged.
+// retryLogEvery is the minimum time between two log lines about retries.
 const retryLogEvery = 10 * time.Second
 
 // Retrying calls `once` until the call succeeds or fails in a way that is not retried. Retrying calls `undo` before each pause.

@@ -98,8 +98,8 @@ func (k *keyedStage[IN]) lookUp() error {
 	return k.lookAtPlacement(width)
 }
 
-// lookAtPlacement checks that keys which are new to the working copy come from the expected partition. It always checks the first
-// key too, because some states never fetch keys.
+// lookAtPlacement checks that keys come from the expected partition. It checks the keys that are new to the working copy. It also
+// checks the first key of the run, because some states never fetch keys.
 func (k *keyedStage[IN]) lookAtPlacement(width int) error {
 	from := 0
 	for i, end := range k.ends {

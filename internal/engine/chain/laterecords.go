@@ -56,8 +56,8 @@ func Late[T any](op *Operator, to, state string, v T) {
 	})
 }
 
-// NoticeBehindWatermark reports the first value that a join accepts although the watermark has passed it, in a job without
-// withdrawals.
+// NoticeBehindWatermark notifies the user the first time that a join accepts a value whose timestamp the watermark has passed. It
+// applies to jobs without withdrawals.
 func (op *Operator) NoticeBehindWatermark(effect string) {
 	if !op.Runtime.Withdraws() && !op.Runtime.Noticed(op.UID, "behind-watermark") {
 		op.Runtime.Notice(op.UID, "behind-watermark", fmt.Sprintf("%s came after the clock had moved the watermark past it. It is joined, but %s. Strict time (pipeline.strict-time) waits for such records",

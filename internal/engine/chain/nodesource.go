@@ -33,7 +33,7 @@ const (
 	EventTimeProperty = "event-time"
 )
 
-// UnreadableMark starts the value of a record that a node could not turn into a row (S27).
+// UnreadableMark is the first byte of a record's value if a node could not turn the record into a row (S27).
 const UnreadableMark = 0xff
 
 // NodeSource is the program's side of a source that nodes read.
@@ -43,11 +43,11 @@ type NodeSource struct {
 	// `listed` is set if each value arrives in a list together with its headers. `rows` is set if the node decodes the values into
 	// rows.
 	listed, rows bool
-	// assign deserializes a record and calls the source's timestamp assigner.
+	// `assign` deserializes a record and calls the source's timestamp assigner.
 	assign func(source.Record) (int64, error)
 }
 
-// newNodeSource returns nil if the program reads the source of n itself.
+// newNodeSource returns the NodeSource for n, or nil if the program reads the source of n itself.
 func newNodeSource(n *Node, row reflect.Type) *NodeSource {
 	s := &NodeSource{node: n, row: row}
 	step := s.Step()

@@ -24,7 +24,7 @@ type Operator struct {
 	// operatorStates are the declared operator states.
 	operatorStates []*holdfastv1.OperatorStateDescriptor
 	contents       []func() []byte
-	// Restored returns the initial content of an operator state. It is nil while the job is planned.
+	// Restored returns the initial content of an operator state. The field is nil while the job is planned.
 	Restored func(uid, state string) []byte
 	Tables   []*workingcopy.Table
 	// Current holds the current key's entry in each state. Current is nil between records.
@@ -39,9 +39,9 @@ type Operator struct {
 	sideError error
 	// Timed is set if the function has asked for its TimerService, and Fires is set if the function has OnTimer.
 	Timed, Fires bool
-	// Time is nil before the first record.
+	// Time holds the operator's watermark and timers. It is nil before the first record.
 	Time *Timing
-	// Waiting is nil unless records wait for the timers of the function.
+	// Waiting stores the records that wait for the function's timers. It is nil if records never wait.
 	Waiting Waiting
 	// BuiltIn is set for a window or a join, and WaitsForTable for a plain table join.
 	BuiltIn, WaitsForTable bool
@@ -49,7 +49,8 @@ type Operator struct {
 	Task   *Task
 	Node   *Node
 	counts int
-	// Values is set for a window or a join of the simple mode.
+	// Values describes the types of the values that a window or a join of the simple mode stores as bytes. It is nil for other
+	// operators.
 	Values OpaqueValues
 	// `guard` is nil if failed records are never undone.
 	guard *Guard
@@ -143,7 +144,7 @@ func (op *Operator) OpenFunction(fn any) error {
 	return nil
 }
 
-// OpaqueValues knows the declared types of values that an operator keeps as bytes.
+// OpaqueValues provides the declared types of the values that an operator stores as bytes.
 type OpaqueValues interface {
 	// Codec returns the statecodec.Codec for the values in a state.
 	Codec(state string) any

@@ -26,7 +26,8 @@ type Placement struct {
 	only   []string
 }
 
-// The constant `impossible` is a probability that is small enough to ignore.
+// `impossible` is the threshold for ruling out a coincidence. Once Placement.chance falls below it, the producers are assumed to
+// use a standard hash function.
 const impossible = 1e-6
 
 // NewPlacement returns a Placement, or nil if there is nothing to check.

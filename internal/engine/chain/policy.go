@@ -23,7 +23,7 @@ type ErrorAction struct {
 	retry *retryPolicy
 }
 
-// retryPolicy says which failures are retried, and for how long. A duration of 0 means the configured one.
+// retryPolicy says which failures are retried, and for how long. Any duration that is 0 is taken from the configuration.
 type retryPolicy struct {
 	initial, most, timeout time.Duration
 	applies                func(error) bool
@@ -53,7 +53,7 @@ func (a ErrorAction) WithTimeout(timeout time.Duration) ErrorAction {
 	return a.changeRetry(func(r *retryPolicy) { r.timeout = timeout })
 }
 
-// `If` limits retries to the errors for which `transient` returns true.
+// If limits retries to the errors for which `transient` returns true.
 func (a ErrorAction) If(transient func(error) bool) ErrorAction {
 	return a.changeRetry(func(r *retryPolicy) { r.applies = transient })
 }

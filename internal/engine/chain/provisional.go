@@ -10,7 +10,8 @@ import (
 // This file works out from the graph where results can be provisional, and which operators handle their withdrawals (rules U1 and
 // U6 of docs/model/README.md).
 
-// mostLag caps the sum of the allowed lateness of several operators, in ms.
+// mostLag is the largest lag that an operator's data time can have, in ms. The summed allowed lateness of several operators is
+// capped at this value.
 const mostLag = 1 << 60
 
 // closesByEventTime reports whether the operator is an event-time window or window join.
@@ -58,7 +59,8 @@ func (n *Node) emitsProvisional(side bool) bool {
 	return slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.provisional && n.passesOn(&in) })
 }
 
-// dropsStamps reports whether stamped values can reach the operator although the given output must have no stamps.
+// dropsStamps reports whether the operator must remove the stamps from an output, because its input can be provisional but the
+// output cannot. `side` selects the side outputs instead of the main output.
 func (n *Node) dropsStamps(side bool) bool {
 	return n.HasProvisionalInput() && !n.emitsProvisional(side)
 }
@@ -140,8 +142,8 @@ func (g *Graph) ownLag(n *Node) int64 {
 // OwnLag returns how long the operator may still change a result after data time has passed that result, in ms.
 func (op *Operator) OwnLag() int64 { return op.graph.ownLag(op.Node) }
 
-// routeWithdrawals finds the edges whose stamps a later operator needs. Count windows and processing-time windows need stamps to
-// tell a new result from a revision that has passed a keyed function.
+// routeWithdrawals marks the edges that must carry stamps because a downstream operator needs them. That includes count windows and
+// processing-time windows, which use stamps to tell a new result from a revision that has passed through a keyed function.
 func (g *Graph) routeWithdrawals() {
 	needed := map[*Node]bool{}
 	for _, n := range slices.Backward(g.Nodes) {

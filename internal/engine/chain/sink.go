@@ -101,13 +101,14 @@ func (b *Builder) OpenSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) 
 	return &KafkaTimes{out: out}, nil
 }
 
-// kafkaMostAhead is how far the timestamp of a Kafka record may be ahead of the clock. By default a broker refuses more than an hour.
+// kafkaMostAhead is the furthest that a Kafka record's timestamp may be ahead of the clock. A later timestamp is replaced with the
+// time of writing, because by default a broker refuses timestamps more than an hour ahead.
 const kafkaMostAhead = 50 * time.Minute
 
 // KafkaTimes replaces timestamps that a broker would reject. It substitutes the time of writing.
 type KafkaTimes struct {
 	out RecordOutput
-	// `latest` is a timestamp that is known to be allowed, so that the clock is rarely read.
+	// `latest` caches a timestamp that is known to be allowed, so that the clock rarely has to be read.
 	latest int64
 }
 

@@ -86,7 +86,7 @@ func (g *Graph) DescribeOperator(jobName string, n *Node) (*holdfastv1.Operator,
 	return op, nil
 }
 
-// SinkSpec describes a sink of this job.
+// sinkSpec describes a sink of this job.
 func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
 	s, err := sk.Spec()
 	if err != nil {

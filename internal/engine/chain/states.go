@@ -35,7 +35,7 @@ func (op *Operator) Group() uint32 {
 	return 0
 }
 
-// Use sets the current key, for an operator whose values do not carry their keys. It may block while the key's state is fetched.
+// Use sets the current key, for an operator whose values do not carry their keys. Use may block while the key's state is fetched.
 func (op *Operator) Use(key []byte) error {
 	op.Key, op.Current = key, make([]workingcopy.Entry, len(op.Tables))
 	for i, t := range op.Tables {
@@ -85,8 +85,8 @@ func (op *Operator) Known(index int) (workingcopy.Entry, error) {
 	return e, op.Runtime.Fetch()
 }
 
-// Growing returns the current key's entry in a list or map that is about to grow. It fetches the value only if that is needed to
-// find the record which makes the value too large.
+// Growing returns the current key's entry in a list or map that is about to grow. It fetches the value only if the size must be
+// checked right away, in order to identify the record that makes the value too large.
 func (op *Operator) Growing(index int) (workingcopy.Entry, error) {
 	if op.Runtime != nil && (op.guard != nil || op.Runtime.LooksAtSizes()) && !op.Runtime.Divides() {
 		return op.Known(index)
@@ -143,7 +143,8 @@ func (op *Operator) Usable() error {
 	return op.Runtime.Err()
 }
 
-// `stateful` reports whether a checkpoint needs anything from a function besides its keyed state.
+// `stateful` reports whether fn has operator states or a SnapshotState method, so that a checkpoint needs more from fn than its
+// keyed state.
 func (op *Operator) stateful(fn any) bool {
 	_, hook := fn.(checkpointed)
 	return hook || len(op.operatorStates) > 0

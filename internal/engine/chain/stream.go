@@ -12,7 +12,7 @@ import (
 // Input is a stream with or without keys.
 type Input[T any] interface {
 	DataStream() *Stream[T]
-	// Keying returns nil if the stream has no key.
+	// Keying returns how the stream's keys are computed, or nil if the stream has no key.
 	Keying() *Keying[T]
 }
 
@@ -100,7 +100,7 @@ type Serializer[T any] interface {
 	Deserialize(b []byte) (T, error)
 }
 
-// Returns sets the serializer for values that go to other subtasks.
+// Returns sets the serializer that encodes the stream's values when they are sent to other subtasks.
 func (s *Stream[T]) Returns(serializer Serializer[T]) *Stream[T] {
 	if IsNilValue(serializer) {
 		s.Graph.Problem(errors.New("Returns needs a serializer"))
@@ -130,7 +130,7 @@ func (s *Stream[T]) chaining(set func(*Node)) {
 	set(s.Node)
 }
 
-// Union returns the values of several streams as one. There is no order between them.
+// Union merges several streams into one. Values from different streams arrive in no particular order.
 func Union[T any](first *Stream[T], more ...*Stream[T]) *Stream[T] {
 	u := &Stream[T]{Graph: first.Graph, Parts: first.Parts[:len(first.Parts):len(first.Parts)]}
 	for _, s := range more {

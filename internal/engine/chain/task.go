@@ -25,9 +25,9 @@ type Task struct {
 	// `looking` is set while the keys of the run's values are computed.
 	looking bool
 	stages  []stage
-	// Guard is nil if any failed record ends the attempt.
+	// Guard handles failed records. It is nil if every failure ends the attempt.
 	Guard *Guard
-	// Scheduler is nil for a Go program.
+	// Scheduler decides when the operators run in the simple mode. It is nil for a Go program.
 	Scheduler Scheduler
 	// `whole` is set if a stage processes a whole run at once. `together` is set while that stage is processing several records.
 	whole    bool

@@ -71,7 +71,7 @@ func (s *TimerService) CurrentProcessingTime() int64 {
 	return s.op.Runtime.ProcessingTime()
 }
 
-// DataTime returns the watermark that records alone would give, without the clock.
+// DataTime returns the watermark as derived from the records alone, without any advance by the clock.
 func (s *TimerService) DataTime() int64 { return s.op.Time.DataTime }
 
 // Timestamp returns the timestamp of the current record or timer.

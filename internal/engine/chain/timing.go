@@ -18,8 +18,8 @@ type Timing struct {
 	call func(Firing) error
 	// `timer` holds the timer that is currently firing.
 	timer workingcopy.Timer
-	// Released is the formerly waiting record that is being processed. In the simple mode, it is the earliest such record of a
-	// call.
+	// Released is the record being processed, if that record had to wait for a timer. In the simple mode, it is the earliest such
+	// record of a call.
 	Released *WaitingRecord
 	// feedsEventTime is set for a user function that is upstream of an event-time window or join.
 	feedsEventTime bool
@@ -100,8 +100,8 @@ func (t *Timing) Set(domain slot.Domain, time int64, name string, set bool) erro
 	return t.Op.Waiting.RemoveTimer(time, name)
 }
 
-// mostTimersAtEnd is how many timers a key may set after the final watermark. All of those timers are due at once, so a timer that
-// always sets another would keep the job from ending.
+// mostTimersAtEnd is the maximum number of timers that a key may set after the final watermark. Such timers are due immediately, so
+// without a limit, a timer that always sets another would keep the job from ending.
 const mostTimersAtEnd = 1000
 
 // maySetAtEnd counts a timer of the current key, and reports whether the key is still within mostTimersAtEnd.
@@ -139,7 +139,8 @@ func (t *Timing) lookUp(timers []workingcopy.Timer) error {
 	return nil
 }
 
-// findEntries finds the state entries of the key in t.keys. Usually they belong to the next timer that was looked up.
+// findEntries finds the state entries of the key in t.keys. Usually lookUp has already found them, and they are the next ones in
+// t.found.
 func (t *Timing) findEntries(group uint32) {
 	width := len(t.Op.Tables)
 	if width > 0 && len(t.found) > 0 {

@@ -36,8 +36,7 @@ type Counts struct {
 	Ended int
 	// `withdrawals` counts the records that are withdrawals.
 	withdrawals uint64
-	// `senders` covers the operators of other chains whose key selectors run in this chain. It maps each such operator to the
-	// operator that produces its input.
+	// `senders` maps each operator of another chain whose key selector runs in this chain to the operator that produces its input.
 	senders map[string]string
 }
 
@@ -53,8 +52,8 @@ type countedOutput struct {
 	// `to` lists the operators of the chain that consume this output.
 	to    []*Node
 	index int
-	// `early` holds the record index of each value that was emitted in the first step of the run. That step runs ahead of a
-	// checkpoint's cut, so such a value is counted only when its record is complete.
+	// `early` holds the record index of each value that was emitted while the run was being collected. Collection can run ahead of
+	// a checkpoint's cut, so such a value is counted only once its record has been fully processed.
 	early []int
 }
 
@@ -126,14 +125,14 @@ func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(
 	}
 }
 
-// `forget` drops the early values of a record that is collected again.
+// `forget` removes a record's entries from countedOutput.early, because the record is about to be collected again.
 func (c *Counts) forget(record int) {
 	for _, o := range c.outputs {
 		o.early = slices.DeleteFunc(o.early, func(r int) bool { return r == record })
 	}
 }
 
-// endedEarly counts the early values of o that came from records which completed without failing.
+// endedEarly returns the number of entries in o.early whose records completed without failing.
 func (c *Counts) endedEarly(o *countedOutput, failed map[int]*slot.RecordError) uint64 {
 	n, _ := slices.BinarySearch(o.early, c.Ended)
 	for _, record := range o.early[:n*min(len(failed), 1)] {

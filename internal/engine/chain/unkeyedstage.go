@@ -2,8 +2,9 @@ package chain
 
 import "slices"
 
-// unkeyedStage buffers values while a batch is collected, and processes them record by record, so that a cut between two records is
-// also a cut for the stage. It serves operators that have side effects but no keys: functions with operator state, and sinks.
+// unkeyedStage is the stage for operators that have side effects but no keys: functions with operator state, and sinks. It buffers
+// values while a batch is collected, and then processes them record by record, so that a checkpoint can cut between any two
+// records.
 type unkeyedStage[T any] struct {
 	task    *Task
 	call    func(v T) error

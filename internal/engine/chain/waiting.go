@@ -30,7 +30,7 @@ type Waiting interface {
 	Wake() error
 	// Earliest returns the time of the first record.
 	Earliest() (time int64, found bool)
-	// Overtakes reports to the user that a record cannot wait, and why.
+	// Overtakes notifies the user that a record cannot wait for its timers. `why` gives the reason.
 	Overtakes(why string)
 }
 
@@ -61,12 +61,13 @@ func (r *WaitingRecord) Name(op *Operator, key []byte, value any, e *slot.Record
 }
 
 const (
-	// ReleaseTimer is the name of the event timer at slot.Earliest that passes waiting records to the function once no timer blocks
-	// them.
+	// ReleaseTimer is the name of an internal event timer, which is set to the time slot.Earliest. When it fires, the waiting
+	// records that no timer blocks any more are passed to the function.
 	ReleaseTimer = "$release"
 	// AnyArgument lets Waiting.Take return a record of either input.
 	AnyArgument = -1
-	// releasedAtOnce is how many records one ReleaseTimer releases. A checkpoint cut can then fall between two such timers.
+	// releasedAtOnce is the maximum number of records that one ReleaseTimer releases. The remaining records are left to another
+	// such timer, so that a checkpoint can cut in between.
 	releasedAtOnce = 256
 )
 
@@ -87,8 +88,8 @@ func (op *Operator) OpenWaiting() (err error) {
 	return err
 }
 
-// KeyWatermark returns the watermark that a function sees. This watermark never passes an unprocessed record of the current key.
-// Otherwise the function would consider that record late.
+// KeyWatermark returns the watermark that a function sees. This watermark never passes an unprocessed record of the current key,
+// because the function would then consider that record late.
 func (t *Timing) KeyWatermark() int64 {
 	if t.Released != nil {
 		return min(t.Watermark, t.Released.Time-1)
@@ -105,7 +106,7 @@ func (t *Timing) KeyWatermark() int64 {
 // A `releaser` passes a formerly waiting record to the function. It returns the value to show in a dead letter.
 type releaser func(stored []byte) (value any, err error)
 
-// letWait returns a handler that holds back the values of one input while a timer blocks them.
+// letWait wraps `call`, the handler of one input, so that a value is held back while a timer blocks it.
 func letWait[IN any](op *Operator, argument int, call func(IN) error) func(IN) error {
 	if op.Waiting == nil {
 		return call

@@ -150,7 +150,8 @@ func unstamping[T any](t *Task, emit func(T) error) func(T) error {
 // the number of fetches low.
 func OriginKey(s *stamp.Stamp) []byte { return s.Origin[:1] }
 
-// originKey returns the key and the target of the current value on an edge with Keying.ByOrigin. Final values keep their order.
+// originKey returns the key and the target subtask for the current value on an edge with Keying.ByOrigin. Final values are routed
+// so that they stay in order.
 func (t *Task) originKey(e *holdfastv1.EdgeId) (key []byte, subtask int32) {
 	if s := t.Label().GetStamp(); s != nil {
 		return OriginKey(s), slot.ToSubtask

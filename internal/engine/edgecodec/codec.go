@@ -141,7 +141,7 @@ func derived[T any]() (Codec[T], error) {
 	}, nil
 }
 
-// maxDepth is how deeply pointers, lists and maps may be nested.
+// maxDepth is the deepest nesting of pointers, lists and maps that the codec accepts.
 const maxDepth = 100_000
 
 type writer struct {
@@ -212,8 +212,8 @@ func (r *reader) bytes() []byte {
 	return v
 }
 
-// sharedBytes is the size of an encoded value's tail. The tail is copied once, and all strings within it share that copy. This size
-// limits the memory that a short string keeps alive.
+// sharedBytes is the number of bytes at the end of an encoded value that the decoder copies in one piece. All strings within those
+// bytes share the copy. The size is small because one short string keeps the whole copy alive.
 const sharedBytes = 256
 
 func (r *reader) string() string {

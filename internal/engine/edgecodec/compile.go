@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// coder writes and reads values of one type. It reads only into zero values.
+// `coder` encodes and decodes values of one type. The variable that it decodes into must hold the zero value.
 type coder struct {
 	write func(w *writer, v reflect.Value)
 	read  func(r *reader, v reflect.Value)

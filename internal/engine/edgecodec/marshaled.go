@@ -111,7 +111,8 @@ const (
 	named
 )
 
-// writeTime encodes a time with its zone. MarshalBinary keeps only the offset, and the zone's offset may be different a day later.
+// writeTime encodes a time together with its zone. MarshalBinary would keep only the current offset, which is not enough, because a
+// zone's offset can change from one day to the next.
 func writeTime(w *writer, v reflect.Value) {
 	t, ok := v.Interface().(time.Time)
 	if !ok {

@@ -25,7 +25,7 @@ import (
 type Faults struct {
 	// Lose breaks the stream before a message is handled, and LoseAnswer breaks it afterwards.
 	Lose, LoseAnswer float64
-	// FenceOwn sends Fenced with the stream's own attempt.
+	// FenceOwn is the probability of sending a Fenced message that names the stream's own attempt.
 	FenceOwn float64
 	// HoldAck delays an acknowledgement until the next acknowledgement or the next tick.
 	HoldAck float64
@@ -137,8 +137,8 @@ func (c *Cluster) Submit(_ context.Context, r *holdfastv1.SubmitRequest) (*holdf
 	return &holdfastv1.SubmitResponse{JobId: "job"}, nil
 }
 
-// isStranger reports whether a stream belongs to another program. The program of an earlier test may still be stopping, and its
-// node may have used the same port.
+// isStranger reports whether a stream belongs to another program. This can happen if the program of an earlier test is still
+// stopping and its node used the same port.
 func (c *Cluster) isStranger(h *holdfastv1.Hello) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -299,8 +299,8 @@ func (c *Cluster) hello(l *link) {
 	c.place()
 }
 
-// loseAttemptOf abandons the current attempt if its slot now sends a Hello that does not mention the attempt. In that case, the
-// attempt was assigned to a stream that had already broken.
+// loseAttemptOf abandons the current attempt if the slot that should be running it sends a Hello without that attempt. This happens
+// when the attempt was assigned to a stream that had already broken.
 func (c *Cluster) loseAttemptOf(l *link) {
 	if c.instance == l.hello.GetInstanceId() {
 		c.instance, c.owner = "", nil

@@ -12,7 +12,7 @@ import (
 
 // Sinks configures how a cluster receives the output that it publishes.
 type Sinks struct {
-	// MessageBytes and InFlight are announced to clients as limits. If they are 0, the defaults apply.
+	// MessageBytes and InFlight are limits that the cluster announces to clients. A value of 0 selects the default.
 	MessageBytes, InFlight uint32
 	// HoldAck is the probability that a SinkAck is delayed until the next one.
 	HoldAck float64

@@ -2,7 +2,7 @@ package faketest
 
 import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 
-// Origins returns, for each record of a batch, the source record that it came from, or nil if the batch names none.
+// Origins returns the source record that each record of a batch came from. It returns nil if the batch contains no origins.
 func Origins(b *holdfastv1.OutputBatch) []*holdfastv1.RecordPlace {
 	out := make([]*holdfastv1.RecordPlace, len(b.GetKeyLengths()))
 	for i, offset := range b.GetRecordOffsets() {

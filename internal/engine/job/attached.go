@@ -152,7 +152,7 @@ func (s *generations) serve(ctx context.Context, job *holdfastv1.AttachedJob) {
 	spec := &holdfastv1.JobSpec{Name: s.a.Job, RecordErrorAction: job.GetRecordErrorAction()}
 	r := &reporter{env: e, addresses: s.addresses, jobID: job.GetJobId(), busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
 	reports, stopReports := context.WithCancel(ctx)
-	go func() { _ = r.run(reports) }() // the job's own program exits on a problem, but this one keeps running
+	go func() { _ = r.run(reports) }() // ignore the error: a problem stops the job's own program, but not this one
 	go func() {
 		defer stopReports()
 		s.ended <- e.runSlots(ctx, spec, s.a.Nodes, r, int(job.GetStreams()))

@@ -62,8 +62,9 @@ func stuck(what string, why *holdfastv1.Error) error {
 	return &obstacleError{&slot.FatalError{Reason: why.GetReason(), Message: what + ": " + why.GetMessage()}}
 }
 
-// retryInput resumes a bounded job that was suspended because of its files, since a user who restarts the program has probably
-// repaired them. retryInput does not accept a gap in the input. If the resume fails, the program ends with the job's problem.
+// retryInput resumes a bounded job that was suspended because of a problem with its input files. A user who restarts the program
+// has probably repaired the files. retryInput does not accept a gap in the input. If the resume fails, the program ends with the
+// job's problem.
 func (r *reporter) retryInput(ctx context.Context) {
 	job, _ := r.describe(ctx, r.addresses.At(0))
 	why := job.GetReason()
@@ -83,8 +84,8 @@ func (r *reporter) retryInput(ctx context.Context) {
 	}
 }
 
-// awaitOutput returns once the nodes have written all output of a finished job. It does not wait for Kafka output that makes no
-// progress, which the nodes keep retrying.
+// awaitOutput returns once the nodes have written all output of a finished job. It does not wait for stalled Kafka output, because
+// the nodes keep retrying that output.
 func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) error {
 	if !publishes(spec) {
 		return nil

@@ -30,8 +30,8 @@ func (e *Environment) dial(address string) (*grpc.ClientConn, error) {
 	)...)
 }
 
-// socketBytes is the most bytes that one system call sends or receives. With gRPC's default of 32 KiB, a batch of records wakes the
-// node many times.
+// socketBytes is the size of gRPC's read and write buffers, and thus the most bytes that one system call transfers. With the
+// default of 32 KiB, a batch of records would wake the node many times.
 const socketBytes = 256 << 10
 
 // DialOptions returns the options that every connection from the engine to a node needs.
@@ -78,12 +78,12 @@ func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 	return nil, err
 }
 
-// maxRequest is the default message_bytes of a node (docs/protocol.md, 10). The calls are made before a Welcome could announce a
-// different limit.
+// maxRequest is the size of the largest unary request that the program sends. It equals a node's default message_bytes
+// (docs/protocol.md, 10), because these calls are made before a Welcome could announce a different limit.
 const maxRequest = 4 << 20
 
-// refuseLarge is a unary interceptor that refuses an oversized request as the node would. Above twice the limit, the node's
-// transport would refuse the request without giving a reason.
+// refuseLarge is a unary interceptor that refuses an oversized request as the node would. The check is needed because the node's
+// transport gives no reason when it refuses a request of more than twice the limit.
 func refuseLarge(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	m, ok := req.(proto.Message)
 	if !ok {

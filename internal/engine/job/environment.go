@@ -38,7 +38,7 @@ type Environment struct {
 	Token        grpctls.Token
 	bearer       *grpctls.Bearer
 
-	// IncrementalSet is false while the cluster may decide whether checkpoints are incremental.
+	// IncrementalSet is true if incremental checkpoints have been turned on or off explicitly. Otherwise the cluster decides.
 	IncrementalSet bool
 	// Backend and Restart are nil unless the program has set them.
 	Backend    func() *holdfastv1.StateBackend

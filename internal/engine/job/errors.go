@@ -65,7 +65,7 @@ type SubmitError struct {
 	call, job string
 	// Err is the *slot.FatalError of the refusal. The API replaces it with its own type.
 	Err error
-	// `final` is set if the cluster would refuse again.
+	// `final` is set if the cluster would refuse the same submission again.
 	final bool
 }
 

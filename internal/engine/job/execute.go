@@ -21,9 +21,10 @@ import (
 
 const (
 	submitTimeout = 10 * time.Second
-	// guessAfter is how long a program that names no node waits for an answer before it logs the address that it is trying.
+	// guessAfter applies to a program that names no node. If no answer arrives within this time, the program logs the address that
+	// it is trying.
 	guessAfter = time.Second
-	// maxMessage is larger than any message from a host, including its framing.
+	// maxMessage is the size limit for received messages. It is larger than any message from a host, including its framing.
 	maxMessage = 16 << 20
 )
 
@@ -141,7 +142,8 @@ func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, req
 	}
 }
 
-// settleSinks adopts the sinks' specifications as the cluster has stored them. A node of an earlier release does not return them.
+// settleSinks replaces the sinks' specifications with the versions that the cluster has stored. A node of an earlier release does
+// not return those versions.
 func (e *Environment) settleSinks(spec *holdfastv1.JobSpec) {
 	for _, o := range spec.GetOperators() {
 		for _, n := range e.Nodes {

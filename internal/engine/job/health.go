@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// steadyAfter is how long a program must run its job before the program counts as ready. A deployment then stops the previous
-	// program, so the new one needs time to complete a checkpoint first.
+	// steadyAfter is how long a program must run its job before the program counts as ready. The delay lets a new program complete
+	// a checkpoint before a deployment stops the previous program.
 	steadyAfter = 10 * time.Second
 	// healedAfter is how long a program stays unready after a failed attempt, unless a new attempt runs steadily. It exceeds the
 	// longest usual pause before a restart.
@@ -51,8 +51,8 @@ func (h *health) admitted() {
 	}
 }
 
-// standsBy notes that another release runs the job. A release that failed its trial does not count as ready, because its deployment
-// would then stop the release that replaced it.
+// standsBy notes that another release runs the job. `failed` is set if this release failed its trial. The program then does not
+// count as ready, because otherwise its deployment would stop the release that replaced it.
 func (h *health) standsBy(failed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -32,9 +32,9 @@ type Embedder interface {
 	slot.Embedder
 	// Dial connects to a node on behalf of the program, with DialOptions.
 	Dial(address string) (*grpc.ClientConn, error)
-	// Submitted reports the outcome of each call of Submit: nil, or a gRPC status.
+	// Submitted is called with the outcome of each Submit call: nil, or a gRPC status.
 	Submitted(err error)
-	// AttachFailed reports the status of each call of Attach that failed.
+	// AttachFailed is called with the status of each failed Attach call.
 	AttachFailed(err error)
 }
 
@@ -54,7 +54,8 @@ type NodeOptions struct {
 	Reports bool
 	Host    string
 	PID     uint32
-	// Admitted is set if the process has run the job before. StandsBy is also set if it has found another release running the job.
+	// Admitted is set if the process has run the job before. StandsBy is set as well if the process has found another release
+	// running the job.
 	Admitted, StandsBy bool
 	Embedder           Embedder
 	Logger             *slog.Logger

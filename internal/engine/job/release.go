@@ -24,7 +24,8 @@ const (
 	maxRelease = 128
 	// shortDigits is how many digits of a commit or a hash are used to name a release.
 	shortDigits = 12
-	// A standby program asks again after a pause in this range. The cluster considers a program gone after a minute of silence.
+	// minStandBy and maxStandBy bound the pause before a standby program repeats its submission. The cluster considers a program
+	// gone after a minute of silence.
 	minStandBy, maxStandBy = 5 * time.Second, 15 * time.Second
 )
 

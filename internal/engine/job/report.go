@@ -35,14 +35,16 @@ type reporter struct {
 	// records through a topic.
 	busy      *atomic.Int32
 	publishes bool
-	// looksAtSizes is shared with the slots, because the value that became too large may have been in another process.
+	// looksAtSizes is set once a value has become too large, and makes the slots check sizes to find the record at fault. The
+	// reporter shares the flag with the slots because the value may have been in another process.
 	looksAtSizes *atomic.Bool
 	// boundedFiles is set if this process reads a bounded set of files. `quiet` is set if another reporter logs the job's problems.
 	boundedFiles, quiet bool
 	end                 endWatch
 }
 
-// `beside` reports the job's problems while `work` runs. It stops `work` if a bounded job cannot finish until a person intervenes.
+// `beside` runs `work`, and reports the job's problems at the same time. It stops `work` if a bounded job cannot finish until a
+// person intervenes.
 func (r *reporter) beside(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -52,8 +52,8 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 	return spec, through.Check(e.Graph, spec.Operators)
 }
 
-// checkMigrations refuses a job that a node has accepted without its migrations. A node of an earlier release does not support
-// migrations, and the program would then misread old values.
+// checkMigrations returns an error if the cluster has dropped the migrations from the job's specification. A node of an earlier
+// release does that because it does not support migrations, and the program would then misread old values.
 func checkMigrations(spec, taken *holdfastv1.JobSpec) error {
 	known := map[string]bool{}
 	each := func(s *holdfastv1.JobSpec, do func(name string, older []*holdfastv1.MigratedType)) {

@@ -56,7 +56,7 @@ func Append[T any](dst []byte, v T) ([]byte, error) {
 	return appendOnHeap(dst, v, json.Marshal)
 }
 
-// An `encoder` writes a value without allocating. Only the library's streaming interface can do that.
+// An `encoder` writes a value through the library's streaming interface, which is the only one that does not allocate.
 type encoder[T any] struct {
 	stream *fast.Encoder
 	value  T

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// traits records the properties of a type that determine how its values are decoded and encoded.
+// `traits` records the properties of a type that determine how its values are decoded and encoded.
 type traits struct {
 	// `methods` is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of its
 	// receiver, so the value must stay in place.

@@ -21,7 +21,7 @@ const (
 	MaxLineBytes = 4 << 10
 )
 
-// TooManyMetrics explains why metrics are missing.
+// TooManyMetrics is the message that tells the user why some metrics are not reported.
 const TooManyMetrics = "some metrics are not reported: a subtask may have 200, with names and groups of up to 128 bytes. Do not make names from keys or values"
 
 // WithinLimits reports whether a metric has a value and stays within the limits.

@@ -94,7 +94,7 @@ func (g *gauge) call() (v float64) {
 	return g.read()
 }
 
-// defaultBounds are 1, 2 and 5 times the powers of ten.
+// defaultBounds are the default bucket bounds of a histogram: 1, 2 and 5 times the powers of ten.
 var defaultBounds = []float64{
 	.001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5, 1e6,
 }

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Remote holds the newest report about the functions of one instance in a program of the simple mode.
+// Remote holds the newest report that a program in the simple mode has sent about the functions of one operator instance.
 type Remote struct {
 	attempt *Attempt
 	uid     string
@@ -21,7 +21,7 @@ type Remote struct {
 	truncated bool
 }
 
-// Remote adds an instance of an operator.
+// Remote registers an instance of the given operator, and returns the Remote that stores the instance's reports.
 func (a *Attempt) Remote(uid string) *Remote {
 	r := &Remote{attempt: a, uid: uid, opened: time.Now()}
 	a.mu.Lock()

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// sampleEvery is a prime number of milliseconds, so that sampling does not fall into step with timers in user code.
+	// sampleEvery is the interval between two samples of the running operator. It is a prime number of milliseconds, so that
+	// sampling does not fall into step with timers in user code.
 	sampleEvery = 23 * time.Millisecond
 	// rateWindow is the minimum period over which a function's share of the time is computed.
 	rateWindow = 2 * time.Second
@@ -18,7 +19,7 @@ type busyTime struct {
 	// `since` is when the current window began. `before` is the total at that moment.
 	since  time.Time
 	before time.Duration
-	// msPerSecond is the share in the last window.
+	// msPerSecond is how many ms per second the function was busy in the last window.
 	msPerSecond uint32
 }
 

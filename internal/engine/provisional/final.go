@@ -51,7 +51,8 @@ const (
 	revises = 2
 )
 
-// waitTimers is the prefix of a timer's name. The rest of the name is the timestamp of the values whose maximum wait has expired.
+// waitTimers is the name prefix of the timers that end a maximum wait. The rest of the name is the timestamp of the values that are
+// waiting.
 const waitTimers = "wait:"
 
 // `holding` implements the operator that Final adds.
@@ -125,7 +126,7 @@ func (h *holding[T]) hold(a *Admission, flags byte, v T) (bool, error) {
 		return true, nil
 	}
 	longest, now := h.wait.Longest.Milliseconds(), h.time.CurrentProcessingTime()
-	now -= now % (longest/100 + 1) // so that values share timers
+	now -= now % (longest/100 + 1) // round down, so that values share timers
 	return true, h.time.Named(waitTimers + strconv.FormatInt(a.input.Time, 10)).RegisterProcessingTimeTimer(now + longest)
 }
 
@@ -206,7 +207,8 @@ func letterValue(v any) any {
 	return v
 }
 
-// noticeWait warns the user about the first result that has to wait because the clock, not the data, closed its window.
+// noticeWait warns the user the first time that a result has to wait because its window was closed by the clock and not by the
+// data.
 func (h *holding[T]) noticeWait(at int64) {
 	const kind = "final-waits"
 	if h.op.Task.Label().GetStamp().Requested || h.op.Runtime.StrictTime() || h.op.Runtime.Noticed(h.op.UID, kind) {

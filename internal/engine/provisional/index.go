@@ -27,7 +27,7 @@ type index struct {
 	holders map[stamp.Origin][]holder
 	// `latest` is the highest timestamp of any holder.
 	latest int64
-	// purgeAt is the number of origins at which the index forgets the origins that are final.
+	// purgeAt is the size, in origins, at which the index next removes the origins that are final.
 	purgeAt int
 	// `bytes` maps each timestamp to the approximate state size of the inputs with that timestamp. `used` is the sum of those
 	// sizes.
@@ -133,8 +133,8 @@ func (x *index) purge() {
 	x.purgeAt = max(firstPurge, 2*len(x.holders))
 }
 
-// `withdraw` sets a timer for each key that holds inputs from the withdrawn origin. It uses timers because the states of their keys
-// are fetched in one request, and because checkpoints include timers.
+// `withdraw` sets a timer for each key that holds inputs from the withdrawn origin. Timers are used because the states of all their
+// keys are fetched in one request, and because checkpoints include timers.
 func (x *index) withdraw(w chain.Withdrawal) error {
 	if err := x.load(); err != nil {
 		return err

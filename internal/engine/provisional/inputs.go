@@ -106,7 +106,7 @@ type Admission struct {
 	Replaced []Input
 
 	input Input
-	// `first` is input number 0 of the same version. It is nil if the current value is itself that input.
+	// `first` is the stored input number 0 of the current value's version. It is nil if the current value is itself input number 0.
 	first *Input
 }
 

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// convoyPatience is how long a reader waits for a slower reader. After that, the slower reader is ignored until it delivers another
-// batch.
+// convoyPatience is the longest that a reader waits for a slower reader. After that, the slower reader is ignored until it delivers
+// another batch.
 const convoyPatience = 50 * time.Millisecond
 
 // A Convoy keeps the subtasks of a source in one process close together in time while they read a backlog. Otherwise they drift further and
 // further apart, and the windows and joins downstream keep everything in between in their state.
 //
-// A reader that is ahead is never stopped: it reads three records for every four of the reader that is furthest back. The zero value is
-// ready to use, and safe for concurrent use.
+// A reader that is ahead is slowed down but never stopped: it reads three records for every four that the reader furthest behind
+// reads. The zero Convoy is ready to use. A Convoy is safe for concurrent use.
 type Convoy struct {
 	mu      sync.Mutex
 	members []*convoyMember

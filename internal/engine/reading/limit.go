@@ -3,9 +3,10 @@ package reading
 import "time"
 
 const (
-	// batchTime is the longest that the job should spend on one batch of a stateful source. Such a batch delays checkpoints.
+	// batchTime is the longest that the job should spend on one batch of a stateful source, because such a batch delays
+	// checkpoints. After a slower batch, the limit on records per poll is lowered.
 	batchTime = time.Second
-	// leastRecords is the lowest value of the limit on records per poll.
+	// leastRecords is the floor below which the limit on records per poll never drops.
 	leastRecords = 16
 )
 

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// originalRecords is how many records are read again at a time. A failed record often has other failed records nearby.
+	// originalRecords is how many records are read from the source again in order to find one failed record. Reading many pays off
+	// because a failed record often has other failed records nearby.
 	originalRecords = 512
 	// originalWithin is the timeout of one try to read those records.
 	originalWithin = 5 * time.Second
@@ -43,7 +44,8 @@ func (o *Originals) Find(ctx context.Context, src source.Source, at Address, log
 	if r, found = o.cached(at); found {
 		return r, true, nil
 	}
-	// At the end of a compacted topic, the read of many offsets may never end. The second try asks for the record's offset alone.
+	// At the end of a compacted topic, reading a range of offsets may block forever. The second try therefore asks only for the
+	// record's own offset.
 	for _, records := range []int64{originalRecords, 1} {
 		err = o.read(ctx, src, at, records, log)
 		r, found = o.cached(at)

@@ -12,7 +12,7 @@ import (
 // Header is the name of the Kafka header that marks a replayed copy. The header's value is an encoded [Copy].
 const Header = "__holdfast.replay.of"
 
-// noReading is used as the id of the reading if a record was read before the job's oldest reading began.
+// noReading is the placeholder for Copy.Reading if a record was read before the job's oldest reading began.
 const noReading = "-"
 
 // Copy identifies the original of a replayed record.

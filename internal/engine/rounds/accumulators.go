@@ -13,8 +13,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// keyAccumulatorBytes limits the total size of a key's accumulators. They are rewritten with each batch, so beyond this size it is
-// cheaper to store the values.
+// keyAccumulatorBytes is the total size of a key's accumulators above which the key stores its values instead. Accumulators are
+// rewritten with each batch, so beyond this size storing the values is cheaper.
 const keyAccumulatorBytes = 1 << 20
 
 // windowAccumulators stores the contents of sliding and count windows as one accumulator per window (docs/simple-mode.md, S21).
@@ -58,7 +58,7 @@ type newValue struct {
 	dropped bool
 }
 
-// openKey is a key with waiting values.
+// openKey holds the state of a key whose new values have not been added to its accumulators yet.
 type openKey struct {
 	entries []workingcopy.Entry
 	storedAccumulators
@@ -71,7 +71,8 @@ type openKey struct {
 	offset int
 }
 
-// windowContent is the input of a result: an accumulator or nil, and the values that are still to be added to it.
+// windowContent holds what is needed to compute a window's result: an accumulator, which may be nil, and the values that have not
+// been added to it yet.
 type windowContent struct {
 	accumulator []byte
 	values      []Row
@@ -284,7 +285,8 @@ func (w *windowAccumulators) dropWaiting(k *openKey, to int64) {
 	}
 }
 
-// Settle is called before each result. Only a dead letter needs the waiting values in their real encoding.
+// Settle is called before each result. It flushes the waiting values only in an isolated round, where the result may fail by itself
+// and its dead letter needs the values in their real encoding.
 func (w *windowAccumulators) Settle() error {
 	if !w.task.isolated {
 		return nil

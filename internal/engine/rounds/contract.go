@@ -7,7 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// MaxCallBytes limits the total size of the rows and states in one call. The limit of a message is 64 MiB.
+// MaxCallBytes is the maximum total size of the rows and states in one call. It keeps a call below the message size limit of 64
+// MiB.
 const MaxCallBytes = 60 << 20
 
 // Step holds the settings that every operator of a plan has.

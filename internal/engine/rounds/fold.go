@@ -53,7 +53,8 @@ func (f *remoteFold) Accumulate(dst, old []byte, r Row, place int64) ([]byte, er
 	return append(dst, old...), nil
 }
 
-// SetAside asks the program to add a provisional value as a trial, so that a value which cannot be added fails as a record.
+// SetAside queues a provisional value for a trial addition, and returns the value's bytes. If the program cannot add the value, the
+// failure is thus attributed to the value's own record.
 func (f *remoteFold) SetAside(r Row) ([]byte, error) {
 	f.waiting = append(f.waiting, waitingValue{entries: f.stored.Op.Current, value: r.Value, time: f.task.Timestamp(), cause: f.task.Record, trial: true})
 	return r.Value, nil

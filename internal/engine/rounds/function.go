@@ -19,7 +19,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// stateBytes is the total size of the keys' states at which a call is full. The rows from the next key on go into another call.
+// stateBytes is the total size of the keys' states at which a call is full. The remaining rows, starting with the next key, go into
+// another call.
 const stateBytes = 4 << 20
 
 // remoteFunction is a function of a program in the simple mode, in one attempt.
@@ -44,7 +45,8 @@ type remoteFunction struct {
 	// `places` is a hash table of the keys. Each slot holds a key's index plus one.
 	places []uint16
 	seed   maphash.Seed
-	// `ceiling` is an upper limit on the watermark of a call while records of its keys are waiting.
+	// `ceiling` caps the watermark that the function sees in a call, so that the watermark does not pass records that are still
+	// waiting.
 	ceiling int64
 	// `released` holds the formerly waiting records that this round processes, or nil. `postponed` is set once the program has
 	// postponed one of them.
@@ -259,8 +261,8 @@ func (c *remoteFunction) call() error {
 	return nil
 }
 
-// `watermark` returns the watermark that the function sees. If a function without timers consumes the results of a window, the
-// program regards it as that window's function. Such a function therefore sees the watermark that fires the window.
+// `watermark` returns the watermark that the function sees. A function without timers whose only input is a window's results acts
+// as that window's function, so it sees the watermark that fires the window.
 func (c *remoteFunction) watermark() int64 {
 	if in := c.op.Node.Inputs; len(in) == 1 && !c.fn.Timers {
 		if window := c.task.windows[in[0].From]; window != nil {
@@ -464,8 +466,8 @@ func (c *remoteFunction) Write(held []byte) (int, error) {
 	return len(held), nil
 }
 
-// writeBatch calls a sink. The units of the batch's rows have already ended, so a failure is either retried, from the row that
-// failed, or ends the attempt.
+// writeBatch passes the batch to a sink function. The rows' units have already ended and cannot be undone. After a failure,
+// writeBatch therefore either retries from the failed row or ends the attempt.
 func (c *remoteFunction) writeBatch() error {
 	c.here.Enter()
 	b, g := &c.batch, c.task.Guard

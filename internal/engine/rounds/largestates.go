@@ -9,9 +9,11 @@ import (
 )
 
 const (
-	// sentBytes is the largest list or map that is included in a call to a function that reads on demand.
+	// sentBytes is the size limit for a list or map in a call to a function that reads on demand. A larger one is omitted from the
+	// call.
 	sentBytes = 32 << 10
-	// tripBytes is the amount of data that takes about as long to send as a round trip for one entry.
+	// tripBytes is the cost of a round trip for one map entry, expressed as the number of bytes that could be sent in the same
+	// time.
 	tripBytes = 128 << 10
 )
 

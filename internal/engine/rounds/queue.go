@@ -96,8 +96,8 @@ func rowBytes(r *Row) int {
 	return n
 }
 
-// roundBytes limits the output of a round, which may be held in memory until the round ends. Each row counts as its size plus
-// rowOverhead.
+// roundBytes is the most bytes that a round may emit before it fails. The limit exists because the output may be held in memory
+// until the round ends. Each row counts as its size plus rowOverhead.
 const roundBytes, rowOverhead = 512 << 20, 32
 
 var errRoundTooLarge = fmt.Errorf("a batch of records or timers emits more than %d bytes, which is the limit of the simple mode", roundBytes)

@@ -98,8 +98,8 @@ func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.
 	return t.fireAs(timers, name, begin)
 }
 
-// fireAs is like `fire`, for timers that may represent something else, such as released records. nameUnit describes the i-th timer
-// if it fails.
+// fireAs is like `fire`, but the entries in `timers` may stand for other work, such as records that have stopped waiting. If the
+// i-th entry fails, nameUnit describes it.
 func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.RecordError) *slot.RecordError, begin func(from, to int) (int, error)) (err error) {
 	t.timers = timers
 	defer func() { t.timers, t.Firing = nil, nil }()
@@ -232,7 +232,8 @@ func (t *task) drainAside(q *queue) error {
 	return nil
 }
 
-// guardedEnd returns the end index for a round that may have to be undone.
+// guardedEnd returns the end index for a round that starts at n and may have to be undone. The round covers at most t.span items,
+// and stops before the first failure in `known`.
 func (t *task) guardedEnd(n, end int, known map[int]*slot.RecordError) int {
 	end = min(end, n+t.span)
 	for i := n; i < end && len(known) > 0; i++ {

@@ -23,8 +23,8 @@ type released struct {
 
 // dueTimers holds the timers of one FireSome, grouped by the call that they need.
 type dueTimers struct {
-	// `plain` holds the timers for which no records wait. The timers in beforeRecords see a watermark below the time of the first
-	// waiting record, which is in the field `earliest`.
+	// `plain` holds the timers whose keys have no waiting records, and beforeRecords holds the other timers. `earliest` is the time
+	// of the first waiting record. The timers in beforeRecords see a watermark below that time.
 	plain, beforeRecords []workingcopy.Timer
 	earliest             int64
 	released             [2]released
@@ -61,7 +61,8 @@ func (c *remoteFunction) fire(timers []workingcopy.Timer, domain slot.Domain) er
 	return nil
 }
 
-// sortTimers notes that timers fire, and takes the records that they release. These changes are not undone if the function fails.
+// sortTimers groups due timers by the call that they need. It also removes the event timers from the waiting state, and takes out
+// the records that release timers set free. These changes are not undone if the function fails.
 func (c *remoteFunction) sortTimers(timers []workingcopy.Timer, domain slot.Domain) (*dueTimers, error) {
 	defer func() { c.op.Current, c.task.Firing = nil, nil }()
 	entries, err := c.op.Time.LookUpAll(timers)
@@ -145,7 +146,7 @@ func (c *remoteFunction) release(argument int, r *released) error {
 		c.batch.Kind, c.batch.Argument, c.batch.Keyed = Records, argument, true
 		return from + len(in.rows), c.callAll(in)
 	})
-	// Reading and sending the records that the program postponed was wasted work.
+	// Adapt how many records are released at once. Reading and sending a record is wasted work if the program postpones it.
 	if c.postponed {
 		c.releasedAtOnce = max(c.releasedAtOnce/2, 1)
 	} else {

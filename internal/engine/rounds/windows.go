@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// lateRows is the side output of the windows of a plan.
+// lateRows is the ID of the side output to which the windows of a plan emit late rows.
 const lateRows = "1"
 
 // Window adds a window operator. tooLate is nil unless how.Late is set.

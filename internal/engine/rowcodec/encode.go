@@ -33,7 +33,7 @@ func Append[T any](dst []byte, v T) ([]byte, error) {
 // floatNames holds the row encoding of each float that encoding/json rejects.
 var floatNames = map[string]string{"NaN": `"NaN"`, "+Inf": `"Infinity"`, "-Inf": `"-Infinity"`}
 
-// maxDepth stops the recursion into a cyclic value.
+// maxDepth is the nesting depth at which this package stops descending into a value, in case the value is cyclic.
 const maxDepth = 200
 
 // `encode` appends a value. It delegates to encoding/json, unless the value contains a special type or a float that JSON cannot

@@ -49,7 +49,7 @@ var (
 	plainName   = regexp.MustCompile(`^[\w -]+$`)
 )
 
-// flatOf returns nil unless t is a struct whose own fields all have a type listed in flatKinds.
+// flatOf returns the flatStruct for t. It returns nil unless t is a struct whose own fields all have a type listed in flatKinds.
 func flatOf(t reflect.Type) flatStruct {
 	s, known := flatStructs.Load(t)
 	if !known {

@@ -10,7 +10,8 @@ import (
 )
 
 var (
-	// wholeOrFloat accepts only short exponents, so that the expanded digits take little memory.
+	// wholeOrFloat matches a decimal number with an optional fraction and exponent. It accepts only short exponents, so that the
+	// expanded digits take little memory.
 	wholeOrFloat = regexp.MustCompile(`^-?\d+(\.\d+)?([eE][-+]?\d\d?)?$`)
 	isoDuration  = regexp.MustCompile(`^(-?)P(?:(\d+)D)?(?:T((?:[\d.]+[HMS])+))?$`)
 )

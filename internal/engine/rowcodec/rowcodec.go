@@ -76,8 +76,8 @@ func decode(raw []byte, v reflect.Value) error {
 	return err
 }
 
-// decodeSQLNull decodes a sql.Null or a similar type. It also accepts the two fields as an object, which release 0.2.0 wrote.
-// asJSON is the error from decoding raw as such an object.
+// decodeSQLNull decodes a sql.Null or a similar type. It also accepts an object with the type's two fields, which is the form that
+// release 0.2.0 wrote. asJSON is the error from decoding raw as such an object.
 func decodeSQLNull(raw []byte, v reflect.Value, asJSON error) error {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(raw, &members) == nil && len(members) == 2 && members["Valid"] != nil && members[v.Type().Field(0).Name] != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// stoppedAfter is how long a sink's problem must last before the sink counts as stopped. The problem may have been fixed just
-	// before the program started.
+	// stoppedAfter is how long a sink's problem must last before the sink counts as stopped. The delay allows for a problem that
+	// was fixed just before the program started.
 	stoppedAfter = 5 * time.Second
 	// kafkaPatience is how long output for Kafka may make no progress before the program stops waiting for it.
 	kafkaPatience = 10 * time.Second

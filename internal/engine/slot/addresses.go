@@ -29,18 +29,18 @@ func NewAddresses(list []string) *Addresses {
 	return &Addresses{list: slices.Clone(list), given: len(list), neighbours: 1}
 }
 
-// GroupSlots lets four slots at a time start at the same node. That suits subtasks which exchange records: between these four, a record
-// passes through one node instead of two. Larger groups would put too much of a job's state on one node.
+// GroupSlots makes each group of four consecutive slots start at the same node. This helps subtasks that exchange records, because
+// a record within a group passes through one node instead of two. Larger groups would put too much of a job's state on one node.
 func (a *Addresses) GroupSlots() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.neighbours = 4
 }
 
-// Turn returns the index of the address at which a process's next slot opens its first stream, and the direction in which it then
-// tries the others. Processes start at a hash of their id, slots take turns, and half of them go backwards. This spreads the
-// streams of many jobs, and the streams of a lost node, over all nodes. If the first address is a Unix socket, it leads to the
-// local node, and every slot starts there.
+// Turn returns the index of the address at which a process's next slot opens its first stream, and the direction (1 or -1) in which
+// the slot tries the other addresses. The first slot starts at a hash of the process id, later slots start at the following
+// addresses, and half of the slots go backwards. This spreads the streams of many jobs, and those of a lost node, over all nodes.
+// If the first address is a Unix socket, every slot starts there, at the local node.
 func (a *Addresses) Turn(process string) (first, step int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -66,8 +66,9 @@ func (a *Addresses) Home(process string) int {
 	return int(crc32.ChecksumIEEE([]byte(process)) % uint32(a.given))
 }
 
-// Meant translates an address that a node has named into the address to dial. A loopback address from a remote node can only mean
-// this machine's agent, which a program in a container reaches only by its socket.
+// Meant returns the address to dial when the node at `by` redirects the program to `named`. If a remote node names a loopback
+// address, it can only mean this machine's agent. Meant then returns the agent's Unix socket, which is the only way for a program
+// in a container to reach the agent.
 func (a *Addresses) Meant(named, by string) string {
 	if socket := a.Socket(); socket != "" && isLoopback(named) && !isLoopback(by) && by != socket {
 		return socket

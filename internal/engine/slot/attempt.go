@@ -119,7 +119,7 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 	for _, p := range as.assign.GetSplits() {
 		sp := splitOf(p)
 		a.read.add(sp)
-		// After an accepted gap the source says where it continues.
+		// Once a gap in the input has been accepted, only the source knows where it will continue.
 		a.read.unresolved = a.read.unresolved || !sp.Resolved || as.assign.GetAcceptGap()
 	}
 	a.origins.splits = originSplits(as.assign.GetOperatorUid(), a.read.splits)

@@ -34,8 +34,8 @@ func (a *attempt) cutAwaited() error {
 	return a.barrier(a.barriers.take(awaitsCut))
 }
 
-// `settle` waits until the earlier output is safe, and then makes the pending cut. It is called between two records, and no record
-// is processed meanwhile.
+// `settle` waits until the earlier output can no longer be lost, and then makes the pending cut. It is called between two records,
+// and no record is processed during the wait.
 func (a *attempt) settle(ctx context.Context) error {
 	for a.mayCut() && a.barriers.at(awaitsCut) != nil {
 		if a.time.drains(a.barriers.at(awaitsCut)) {
@@ -116,7 +116,7 @@ func (a *attempt) aborted(n uint64) {
 	}
 }
 
-// `decided` publishes the positions of a completed checkpoint (rule 6.7).
+// `decided` handles the completion of checkpoint n, and publishes the checkpoint's source positions (rule 6.7).
 func (a *attempt) decided(n uint64) {
 	if b := a.barriers.complete(n); b != nil {
 		a.reports.covered = true

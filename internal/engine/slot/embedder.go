@@ -1,8 +1,9 @@
 package slot
 
 // Embedder is the part of a node that runs slots for a program in the simple mode. Such a slot belongs to its node: it does not
-// offer to move for load balancing, and it leaves only for the node that holds its subtask's state. When a Go program would switch
-// to another node, the slot tells its Embedder, which sends the program there. Several goroutines call the methods.
+// offer to move for load balancing, and it leaves only for the node that holds its subtask's state. Where a Go program's slot would
+// switch to another node, this slot notifies its Embedder, which redirects the program to that node. Several goroutines call the
+// methods.
 type Embedder interface {
 	// Gone reports whether the program has disconnected. The slot then sends nothing more, because calls that fail for this
 	// reason must not be reported as failures of user code.

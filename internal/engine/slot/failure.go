@@ -11,7 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxErrorText keeps a failure report far below the message size limit.
+// maxErrorText is the length in bytes at which the texts in a failure report are truncated. It keeps the report far below the
+// message size limit.
 const maxErrorText = 8 << 10
 
 // Errors that end an attempt without being failures.

@@ -100,8 +100,8 @@ func (a *attempt) fetchInRecord() error {
 	return a.inRecord(func(ctx context.Context) error { return a.fetch(ctx, a.waitInRecord) })
 }
 
-// inRecord waits for the host in the middle of a record, and defers the events that must come between two records. If the process is
-// shutting down, user code gets a moment to finish the current record (rule 8.3).
+// inRecord runs `ask`, which waits for the host, in the middle of a record. Events that must be handled between two records are
+// deferred. If the process is shutting down, user code gets a moment to finish the current record (rule 8.3).
 func (a *attempt) inRecord(ask func(context.Context) error) error {
 	if a.stopped != nil {
 		return a.stopped
@@ -140,7 +140,7 @@ func (a *attempt) endWaitInRecord(err error) error {
 			a.stopped = a.end()
 		}
 	}
-	// Taking messages has cleared the flag that ends the run after this record.
+	// Taking messages from the inbox has cleared the attention flag. Set it again if the run must end after this record.
 	if a.stopped != nil || len(a.deferred) > 0 || len(a.slot.queue) > 0 || a.time.overdue {
 		a.slot.inbox.poke()
 	}

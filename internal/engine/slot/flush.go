@@ -22,8 +22,9 @@ type flusher struct {
 	dirtySince time.Time
 }
 
-// flushDelay returns how long a change may wait for its flush. With checkpoints, no output waits for a flush. The delay then
-// spreads the work over a long checkpoint interval, and avoids flushing a key twice within a short one.
+// flushDelay returns how long a change may wait for its flush. The delay is longer with checkpoints, because no output then waits
+// for a flush. It is short enough to spread the work over a long checkpoint interval, and long enough to avoid flushing a key twice
+// within a short one.
 func flushDelay(cfg *Config, checkpoints bool) time.Duration {
 	if checkpoints {
 		return 5 * cfg.FlushDelay

@@ -50,7 +50,7 @@ func newInbox() *inbox {
 	return &inbox{wake: make(chan struct{}, 1), stuck: make(chan struct{}), patience: stuckAfter, unassign: func() {}}
 }
 
-// stuckAfter is how long user code may take after its attempt has ended.
+// stuckAfter is how long user code may keep running after its attempt has ended. After that, the slot fails with ErrStuck.
 const stuckAfter = 10 * time.Second
 
 func (b *inbox) put(e event) {

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// leastDirtyBytes is the amount of changes that may always accumulate before a flush, however small the working copy's budget is.
+// leastDirtyBytes is the floor for the flush threshold. This many bytes of changes may accumulate before a flush, however small the
+// working copy's budget is.
 const leastDirtyBytes = 256 << 10
 
 // memoryShare keeps the working copy of an attempt within its size limit.
@@ -40,7 +41,8 @@ func (m *memoryShare) evict() {
 	m.account.Set(int64(m.evictedTo))
 }
 
-// evictInNode evicts after each run, because the values of a whole batch may exceed the node's memory.
+// evictInNode evicts entries from a working copy that runs in a node. It is called after each run, because the values of a whole
+// batch may exceed the node's memory.
 func (m *memoryShare) evictInNode() {
 	if m.account != nil {
 		m.evict()

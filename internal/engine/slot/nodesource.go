@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// firstHeartbeat is how long a stream of the simple mode may be silent at first (rule S3).
+	// firstHeartbeat is how long to wait for the node's first message on a stream of the simple mode before cancelling the stream
+	// (rule S3).
 	firstHeartbeat = 10 * time.Second
 	// stopWithin is how long to wait for End after sending Stop.
 	stopWithin = 2 * time.Second
@@ -129,7 +130,8 @@ func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev
 	}
 }
 
-// withoutKey unwraps the message at the start of a node's log line, which the program's logger would otherwise quote twice.
+// withoutKey removes the "msg=" key and the quotes from the message at the start of a node's log line. The program's logger would
+// otherwise quote the message twice.
 func withoutKey(line string) string {
 	line = strings.TrimPrefix(line, slog.MessageKey+"=")
 	quoted, _ := strconv.QuotedPrefix(line) // empty if the message has no quotes

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Batches for other subtasks start at leastBatch bytes. They grow if an answer arrives within the constant `soon`, and shrink if it
-// takes longer than the constant `late`. Both times exclude the round trip to the node.
+// leastBatch is the initial size, in bytes, of batches for other subtasks. Batches grow if an answer takes less time than `soon`,
+// and shrink if it takes more time than `late`. Both times exclude the round trip to the node.
 const soon, late, leastBatch = 100 * time.Millisecond, 500 * time.Millisecond, 512
 
 // `pace` limits the size of a batch for other subtasks. Batches stay small until the receivers have proved quick, because an
@@ -16,7 +16,8 @@ type pace struct {
 	// `since` is the first output_seq that was sent with the current size limit. `full` is the output_seq of the newest full batch.
 	since, full uint64
 	sentAt      [64]time.Time // by output_seq
-	// `way` is the latency of the quickest answer, capped at the constant `late`. It is 0 before the first answer.
+	// `way` estimates the round trip to the node. It is the latency of the quickest answer, capped at the constant `late`, and is 0
+	// before the first answer.
 	way time.Duration
 }
 

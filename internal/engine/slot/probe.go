@@ -24,8 +24,9 @@ func (rt *Runtime) MeasureTimes(uids []string, at *int) {
 	})
 }
 
-// `glance` reads two variables of the processing goroutine without synchronization. Synchronization would cost an atomic store for
-// each record and function. Go's memory model guarantees that a read of one word returns a value that was written.
+// `glance` returns the values of two variables of the processing goroutine, deliberately without synchronization, which would cost
+// an atomic store for each record and function. The race is harmless: Go's memory model guarantees that a read of one word returns
+// a value that was written.
 //
 //go:norace
 //go:noinline

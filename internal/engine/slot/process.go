@@ -188,8 +188,9 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	return i, nil
 }
 
-// `full` reports whether the next record must wait until the host has acknowledged more changes or output. If a cut waits for the
-// current batch, the rest of that batch may exceed the window, because room may come only after the checkpoint (rule 12.3).
+// `full` reports whether the next record must wait until the host has acknowledged more changes or output. While a cut waits for
+// the end of the current batch, the batch may exceed the send window, because the host may free the window only after the
+// checkpoint (rule 12.3).
 func (a *attempt) full() bool {
 	return a.flusher.full() || a.published.full() && !a.delaysCut()
 }

@@ -44,8 +44,8 @@ func (p *published) acknowledge(through uint64) error {
 }
 
 // `full` reports whether the next record must wait until the host has acknowledged more output (rule 12.3). The window must have
-// room for one more batch of each sink, so that all output can be sent at a barrier. If the window is too small for that, a record
-// begins when all earlier output is acknowledged.
+// room for one more batch of each sink, so that all output can be sent at a barrier. If the window is too small for that, each
+// record waits until all earlier output is acknowledged.
 func (p *published) full() bool {
 	if len(p.outputs) == 0 {
 		return false

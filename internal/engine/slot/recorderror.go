@@ -31,8 +31,8 @@ type RecordError struct {
 	Unit, Where string
 	// Origin identifies the source record that the failed record is, or derives from.
 	Origin Origin
-	// `moved` is set for a record from another subtask, unless Record holds the original source record. If `moved` is set, Decoded
-	// is the record's value.
+	// `moved` describes a record from another subtask, and Decoded then holds that record's value. `moved` is nil if Record holds
+	// the original source record.
 	moved               *moved
 	Decoded, decodedKey any
 	// onEdge is set for any record from another subtask.

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// reportsFor is the minimum time for which an attempt reports each record before processing it. The earlier attempts crashed sooner
-// than that.
+// reportsFor is the minimum time for which an attempt reports each record before processing it, in order to find the record that
+// crashed earlier attempts. Those attempts crashed within this time.
 const reportsFor = time.Minute
 
 // recordReports announces each record to the host before the record is processed, to find a record that crashes the process.

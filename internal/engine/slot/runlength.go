@@ -2,18 +2,21 @@ package slot
 
 import "time"
 
-// A run is a group of records that are collected before they are processed. A run is short, so that the records' state stays in the
-// CPU cache. If runs have to wait for missing keys, they grow up to longRun, so that one Get fetches more keys.
+// A run is a group of records that are collected before they are processed. Runs are normally short, so that the records' state
+// stays in the CPU cache. If runs have to wait for missing keys, they grow up to longRun records, so that one Get fetches more
+// keys.
 const (
 	shortRun = 512
 	longRun  = 4096
 )
 
-// runTime is the target duration of a run that a function processes in one call, because that call delays checkpoints.
+// runTime is the target duration of a run if a function processes the whole run in one call. It is short because that call delays
+// checkpoints.
 const runTime = 100 * time.Millisecond
 
-// If runs cost round trips, a run may take tripsShare times as long as a single-record run, up to longestRun. Otherwise a distant
-// program would get its records one by one.
+// tripsShare and longestRun bound the duration of a run that needs round trips to the program. Such a run may take tripsShare times
+// as long as a run of one record, but no longer than longestRun. With runTime alone, a distant program would get its records one by
+// one.
 const tripsShare, longestRun = 10, time.Second
 
 // TakesRuns declares that a function of the task takes all records of a run at once. Runs then start short, and grow once they prove to be

@@ -21,9 +21,10 @@ const (
 	protocolVersion = 1
 	minBackoff      = 50 * time.Millisecond
 	maxBackoff      = time.Second
-	// defaultSessionTimeout applies until Welcome names the real timeout, and also bounds the wait for Welcome.
+	// defaultSessionTimeout is how long the host may be silent before the stream is ended. It applies while waiting for Welcome,
+	// which names the real timeout.
 	defaultSessionTimeout = 15 * time.Second
-	// logEvery keeps a long outage from filling the log.
+	// logEvery is the minimum time between two log lines about failed streams, so that a long outage does not fill the log.
 	logEvery = 10 * time.Second
 )
 
@@ -117,8 +118,8 @@ func (s *session) logFailure(address string, err error) {
 	s.log.Warn("no stream, trying again", "address", address, "error", err)
 }
 
-// backOff waits once every address has failed. It does not wait after the first failure of a stream that had received a heartbeat
-// echo (rule 3.5).
+// backOff counts a failed stream, and pauses if every address has been tried. It does not pause after the first failure of a stream
+// that had received a heartbeat echo (rule 3.5).
 func (s *session) backOff(ctx context.Context) {
 	s.failures++
 	rounds := s.failures - s.cfg.Addresses.Len() - 1

@@ -12,8 +12,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A batch of output is sent to the host as soon as it reaches outputBytes. A batch for other subtasks may grow to edgeBytes,
-// because the node splits it, and each part can cost the receiving subtask a round trip for state.
+// outputBytes is the size at which a batch of output is sent to the host. edgeBytes is the size up to which a batch for other
+// subtasks may grow. That limit is larger because the node splits such a batch, and each part can cost the receiving subtask a
+// round trip for state.
 const outputBytes, edgeBytes = 256 << 10, 512 << 10
 
 // SinkOutput sends the records of a sink whose output the host publishes (section 12 of the protocol), or the records for other

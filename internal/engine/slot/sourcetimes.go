@@ -34,11 +34,13 @@ type sourceTimes struct {
 	listing source.Listing
 	// `paused` is set while the source is too far ahead of its alignment group (rule 15.7).
 	paused bool
-	// `ahead` is used by a source that reads the output of a sink of the same job.
+	// `ahead` lists the announced times that the source has not reached yet. It is used only if the source reads the output of a
+	// sink of the same job.
 	ahead timesAhead
 }
 
-// tableSilence is how long a table that does not know its end must deliver no records before it counts as fully read.
+// tableSilence applies to a table source that does not know where it ends. After delivering no records for this long, the table
+// counts as fully read.
 const tableSilence = time.Second
 
 // LoadsTable declares that the source is a table. Call it while the task is being created.

@@ -40,8 +40,8 @@ func splitsProto(splits []source.Split) (out []*holdfastv1.Split) {
 	return out
 }
 
-// A `namer` includes a topic's ids only in the topic's first split (rule 4.8), because a host of an older release would store every
-// copy in its log.
+// A `namer` ensures that a topic's ids are sent only with the topic's first split (rule 4.8), because a host of an older release
+// would store every copy in its log.
 type namer struct {
 	topic string
 	of    source.Origin

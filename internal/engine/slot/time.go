@@ -24,7 +24,7 @@ type timing struct {
 	firing, overdue bool
 	// revisionsPending is set if windows are to be revised at the end of the batch, and `revising` is set once that end has come.
 	revisionsPending, revising bool
-	// nearLimit is reported in the next WatermarkPassed.
+	// nearLimit is set by StateNearLimit, and is reported to the host in the next WatermarkPassed.
 	nearLimit bool
 	// `alarm` fires at alarmAt, for processing-time timers.
 	alarm   *time.Timer

@@ -23,8 +23,8 @@ const (
 // TimerStates lists the names of the states that hold each domain's timers.
 var TimerStates = [...]string{EventTime: "$event-time", ProcessingTime: "$processing-time", DataTime: "$data-time"}
 
-// Earliest is the time of timers that fire as soon as possible. Pending revisions use it to fire at the end of the batch, and
-// values that wait for a table use it to fire once the table is read.
+// Earliest is the time of timers that fire as soon as possible. The timer of a pending revision uses this time to fire at the end
+// of the batch. The timer of values that wait for a table uses it to fire once the table is read.
 const Earliest = math.MinInt64 + 1
 
 // Timed is an operator that uses watermarks or timers.
@@ -180,7 +180,8 @@ func (rt *Runtime) UnstampedThrough(operatorUID string) int64 {
 }
 
 // HasRoom reports whether an operator may store more provisional values, given the number of bytes that such values already occupy.
-// The host's warning may come too late for a burst of results, so the operator stops at half of the state's limit.
+// It returns false from half of the state's size limit onwards, because in a burst of results the host's own warning may come too
+// late.
 func (rt *Runtime) HasRoom(used int) bool {
 	most := rt.a.assign.GetMaxStateBytes()
 	return !rt.a.time.passed.GetStateNearLimit() && (most == 0 || uint64(used) < most/2)

@@ -20,7 +20,8 @@ type timeAhead struct {
 	ends []int64
 }
 
-// mostAhead limits the length of timesAhead, for a source that lags by very many checkpoints.
+// mostAhead is the maximum length of a timesAhead list. Once the list is full, each new time replaces the last entry. This happens
+// only if a source lags by very many checkpoints.
 const mostAhead = 4096
 
 // watermarkCame handles a Watermark for a source.

@@ -38,8 +38,8 @@ func (s *sourceTimes) note(i, to int) {
 	}
 }
 
-// plausibleFromMs is a time in 2001. If scaling a timestamp puts it between that time and the clock, the timestamp is probably in
-// the wrong unit.
+// plausibleFromMs is the earliest time that counts as plausible, in 2001. If converting a timestamp from another unit puts it
+// between this time and the clock, the timestamp is probably in the wrong unit.
 const plausibleFromMs = 1e12
 
 // isTooFarAhead warns about a timestamp that is more than a day ahead of the clock, and reports whether the watermark must ignore

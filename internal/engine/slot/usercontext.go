@@ -33,9 +33,9 @@ func (rt *Runtime) Context() context.Context {
 	return u.ctx
 }
 
-// noteCancellation is called after user code has returned. If the code's context was cancelled meanwhile, the attempt ends and the
-// code's effects are discarded. The record is thus neither skipped as a bad record, nor kept with a result that the code made up
-// for a cancelled call.
+// noteCancellation is called after user code has returned. If the code's context was cancelled while the code ran, the attempt ends
+// and the code's effects are discarded. The record is thus neither skipped as a bad record, nor kept with a result that the code
+// made up for a cancelled call.
 func (a *attempt) noteCancellation() {
 	if a.user.ctx != nil && a.stopped == nil && a.user.ctx.Err() != nil {
 		a.log.Info("the context of user code was cancelled")

@@ -28,7 +28,7 @@ type cached[T any] struct {
 	value   T
 	// `shares` is set if a shallow copy of the value would share mutable memory with the original.
 	shares bool
-	// `missed` is the hash of the last value that was looked for here and not found.
+	// `missed` is the hash of the last value that was looked up in this slot and not found.
 	missed uint64
 }
 
@@ -52,7 +52,7 @@ func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 			return *recent.room, nil
 		}
 		v, err := decode(b)
-		if err == nil && slot.missed == hash { // values that are read only once would push out the others
+		if err == nil && slot.missed == hash { // cache a value only on its second miss, so that values read only once do not evict the others
 			recent.put(slot, b, &v)
 		}
 		slot.missed = hash

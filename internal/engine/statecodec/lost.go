@@ -7,7 +7,7 @@ import (
 	"reflect"
 )
 
-// `watched` is the number of a state's values that are decoded right after encoding, to detect lost data.
+// `watched` is how many of a state's first values Watch checks for lost data, by decoding them right after encoding.
 const watched = 100
 
 // Watch returns a codec that calls the function `tell` once if encoding/json loses a part of a value, such as an unexported field.
@@ -27,7 +27,7 @@ func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 		if err != nil {
 			return out, err
 		}
-		// With &v instead of a copy, every later value would be moved to the heap too.
+		// Compare a copy of v. Taking &v would make v escape to the heap in every call, even after the checks have ended.
 		if what := (comparison{}).lost(reflect.ValueOf(new(v)).Elem(), reflect.ValueOf(&back).Elem()); what != "" {
 			left = 0
 			tell(what)

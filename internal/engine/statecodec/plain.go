@@ -153,7 +153,7 @@ func roundTrips(t reflect.Type) bool {
 	return t != reflect.TypeFor[json.Number]()
 }
 
-// plainTag matches the tags of fields that are written under the name that the tag seems to give.
+// plainTag matches the JSON tags that consist of a simple name and, optionally, omitempty.
 var plainTag = regexp.MustCompile(`^\w*(,omitempty)?$`)
 
 func fieldsRoundTrip(t reflect.Type) bool {

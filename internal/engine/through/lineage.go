@@ -35,7 +35,7 @@ func newOrigin(job string, after uint64) []byte {
 	return binary.BigEndian.AppendUint64(b, after)
 }
 
-// setAfter changes the checkpoint of an origin.
+// setAfter sets the checkpoint number in the encoded origin b.
 func setAfter(b []byte, checkpoint uint64) { binary.BigEndian.PutUint64(b[1+jobSize:], checkpoint) }
 
 var errForeign = errors.New("another producer has written this record to the topic: give Through a topic of its own")

@@ -39,11 +39,13 @@ const (
 )
 
 const (
-	// mostKeyBytes limits the size of one key's map, which has to fit into the working copy.
+	// mostKeyBytes is the size at which one key's map counts as full. The limit exists because the map has to fit into the working
+	// copy.
 	mostKeyBytes = 32 << 20
 	// entryBytes is the approximate overhead of an entry in state, in addition to its value.
 	entryBytes = 64
-	// farAhead is how far a timestamp must be ahead of the clock to count as wrong. Such a record could wait for ever.
+	// farAhead is how far a timestamp must be ahead of the clock to count as wrong. A record with such a timestamp is not made to
+	// wait, because it could wait for ever.
 	farAhead = 24 * time.Hour
 )
 

@@ -9,7 +9,8 @@ const (
 	week = 7 * 24 * time.Hour
 	// firstMonday is the time from the start of 1970 to its first Monday.
 	firstMonday = 4 * 24 * time.Hour
-	// shortestMonth limits the offset of monthly windows, so that each window begins in its own month.
+	// shortestMonth is the length of the shortest month. The offset of monthly windows must be smaller, so that each window begins
+	// in its own month.
 	shortestMonth = 28 * 24 * time.Hour
 )
 

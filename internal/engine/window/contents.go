@@ -67,8 +67,8 @@ func include(merge func([]byte, []Part) ([]byte, error), dst, old []byte, in pro
 type Aggregated[T, ACC, OUT any] struct {
 	Fn    aggregate.Function[T, ACC, OUT]
 	codec statecodec.Codec[ACC]
-	// `values` is set if provisional inputs are stored as values instead of accumulators. A program whose windows never merge may
-	// have a Merge that does nothing.
+	// `values` is set if provisional inputs are stored as values instead of accumulators. This avoids calling Merge, which may do
+	// nothing in a program whose windows never merge.
 	values *statecodec.Codec[T]
 }
 

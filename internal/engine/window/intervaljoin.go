@@ -37,7 +37,7 @@ type intervalJoin[K, L, R, OUT any] struct {
 	step int64
 }
 
-// givenUpIn is the number of steps in which the values of one interval are discarded.
+// givenUpIn is the number of steps into which a join's interval is divided. Expired values are discarded together, once per step.
 const givenUpIn = 8
 
 // NewIntervalJoin returns the function of an interval join. A right value matches if its time minus the left value's time is
@@ -188,8 +188,8 @@ func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (
 	return n, j.expireAfter(a.at, before, j.leftSpan)
 }
 
-// leaveAlone records that a left value has no partner. If the watermark has passed the value, `promptly` says whether to emit the
-// value at the end of the batch.
+// leaveAlone records that a left value has no partner. If the watermark has already passed the value's interval and `promptly` is
+// set, the value is emitted at the end of the batch.
 func (j *intervalJoin[K, L, R, OUT]) leaveAlone(at int64, n uint64, promptly bool) error {
 	reached := j.time.CurrentWatermark()
 	switch err := j.alone.put(at, n, true); {

@@ -24,7 +24,8 @@ func (m *misses) add(key []byte) {
 	m.hashes[hash%rememberedMisses] = hash
 }
 
-// checkRow warns the user if a batch query would have joined the current key's new row with an earlier value.
+// checkRow warns the user if the current key's new row arrives after a value that found no row. A batch query would have joined the
+// two.
 func (m *misses) checkRow(op *chain.Operator) {
 	const kind = "row-after-value"
 	if m.hashes == nil {

@@ -25,8 +25,8 @@ type openWindows[T, V any] struct {
 	// `revises` is set if closed windows are kept until data time has passed them.
 	revises  bool
 	lateness int64
-	// `grace` is 1 if data time must pass a session by one more ms, because a value right after the session's last ms still joins
-	// the session.
+	// `grace` is the extra time, 0 or 1 ms, by which data time must pass a window. It is 1 for sessions, because a value right
+	// after a session's last ms still joins the session.
 	grace int64
 	// closedThrough is the last ms of the newest window that an earlier version of the program has discarded.
 	closedThrough int64
@@ -63,16 +63,16 @@ var firstResult occasion
 // originOf returns the place that distinguishes a window's results from the results of the key's other windows.
 func originOf(w Window) stamp.Place { return stamp.Place{w.Start, w.End} }
 
-// windowsState is the prefix of the state's name, and the accumulator type is the rest. Changing the type therefore creates a
-// different state, and nodes do not drop the old state without permission.
+// windowsState is the name prefix of the state that holds a key's windows. The rest of the name is the accumulator type. Changing
+// the type therefore creates a different state, and nodes do not drop the old state without permission.
 const windowsState = "windows-"
 
 // Prefixes of timer names. revisionTimers is followed by the start of the window, unless the window is a session. earlyTimers is
 // followed by a colon and the start of the window if only the window's provisional inputs have changed.
 const earlyTimers, revisionTimers = "early", "revise:"
 
-// mostClosedParts is how many parts a key may keep only for revisions. It is limited because every new value of the key copies all
-// its parts.
+// mostClosedParts is how many parts of closed windows a key may keep for revisions. Beyond this number, the operator asks the host
+// to advance data time, because every new value of the key copies all its parts.
 const mostClosedParts = 1024
 
 func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]) (*openWindows[T, V], error) {

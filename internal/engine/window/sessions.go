@@ -12,8 +12,8 @@ import (
 // sessionWindows implements windows that end when a key has had no value for a given gap.
 //
 // The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
-// emit results are computed from both. If a session changes after it has emitted a result, a note of its former bounds stays in
-// state until a new result replaces the old one.
+// emit results are computed from both. If a session changes after it has emitted a result, its former bounds stay in state until a
+// new result replaces the old one.
 //
 // A session that grows keeps its timer. When that timer fires too early, it sets another.
 type sessionWindows[T, V any] struct {
@@ -157,8 +157,8 @@ func hasChanged(parts []Part) bool {
 
 func (w Window) overlaps(other Window) bool { return w.Start < other.End && other.Start < w.End }
 
-// `note` records that the result of a session must be replaced. The replacement has to happen before downstream operators treat
-// that result as final.
+// `note` adds the bounds `was` to the sessions whose results must be replaced. The replacement has to happen before downstream
+// operators treat the old result as final.
 func (s *sessionWindows[T, V]) note(was Window) error {
 	if !slices.Contains(s.replaced, was) {
 		s.replaced = append(s.replaced, was)
@@ -225,8 +225,8 @@ func (s *sessionWindows[T, V]) inputsChanged(at int64, had bool) error {
 	return errors.Join(err, s.Save(parts))
 }
 
-// `renew` schedules the next result of a session whose provisional inputs have changed. A note with the session's own bounds marks
-// the session as stale.
+// `renew` schedules the next result of a session whose provisional inputs have changed. To mark the session as stale, it records
+// the session's own bounds as replaced.
 func (s *sessionWindows[T, V]) renew(w Window, reached int64) (err error) {
 	switch {
 	case w.Fires(reached):
@@ -255,7 +255,8 @@ func (s *sessionWindows[T, V]) fold(in provisional.Input) error {
 	return s.Save(parts)
 }
 
-// takeReplaced withdraws the noted sessions that w replaces, and returns them as a revision. It returns nil if there are none.
+// takeReplaced removes from `s.replaced` the sessions that w replaces, withdraws their results, and returns the sessions as a
+// revision. It returns nil if there are none.
 func (s *sessionWindows[T, V]) takeReplaced(w Window) (revision *Revision) {
 	s.replaced = slices.DeleteFunc(s.replaced, func(was Window) bool {
 		if !was.overlaps(w) {
@@ -280,8 +281,8 @@ func (s *sessionWindows[T, V]) next(w Window, reached int64) int64 {
 	return s.expiry(w)
 }
 
-// `emit` emits a session's result as a revision of the sessions that the session replaces. If the session replaces none,
-// why.revision is used.
+// `emit` emits the result of session w. If w replaces earlier sessions, the result is a revision of those sessions. Otherwise
+// why.revision applies.
 func (s *sessionWindows[T, V]) emit(parts []Part, w Window, why occasion) error {
 	own := within(parts, w)
 	for i := range own {
@@ -325,13 +326,14 @@ func (s *sessionWindows[T, V]) finish(parts []Part, w Window) error {
 	return s.emit(parts, w, occasion{optional: s.every > 0 || s.lateness > 0})
 }
 
-// `outlives` reports whether an open session replaces a result that data time is about to make final.
+// `outlives` reports whether the open session w replaces a result that data time is about to make final.
 func (s *sessionWindows[T, V]) outlives(w Window, dataTime int64) bool {
 	return s.stamps.Stamps() && !w.Fires(s.reached()) &&
 		slices.ContainsFunc(s.replaced, func(was Window) bool { return was.overlaps(w) && s.expiry(was) <= dataTime })
 }
 
-// standIn emits the interim result of an open session, so that no table is left without a row for that session.
+// standIn emits an interim result for an open session that replaces earlier results. Otherwise a table downstream would have no row
+// for that session.
 func (s *sessionWindows[T, V]) standIn(parts []Part, w Window) error {
 	if err := s.emit(parts, w, occasion{early: s.every > 0, optional: s.every > 0}); err != nil || s.every > 0 {
 		return err

@@ -126,7 +126,8 @@ func (j *tableJoin[K, L, ROW, R, OUT]) rowForValue() (*R, error) {
 	return row, err
 }
 
-// noteOrigin records the origin whose withdrawal deletes the current row. That origin replaces the origin of the previous row.
+// noteOrigin records the origin of the current row in place of the previous row's origin, so that a withdrawal of that origin
+// deletes the row. The result `outdated` is true if a newer version of the row has already arrived.
 func (j *tableJoin[K, L, ROW, R, OUT]) noteOrigin() (outdated bool, err error) {
 	s := j.op.Task.Label().GetStamp()
 	former, err := j.inputs.Between(chain.EndOfTime, chain.EndOfTime)

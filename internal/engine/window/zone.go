@@ -7,8 +7,8 @@ import (
 
 const day = int64(24 * time.Hour / time.Millisecond)
 
-// beyondClocks is the distance from 1970 beyond which slices ignore the time zone, because the search for their ends would
-// overflow.
+// beyondClocks is the distance from 1970, in ms, beyond which slices ignore the time zone. For such times, the search for a slice's
+// end would overflow.
 const beyondClocks = 1 << 62
 
 // LoadZone returns the time zone with the given IANA name, or a fixed zone such as UTC+08:00.

@@ -84,7 +84,7 @@ func (c Cursor) cell() *cell { return &c.of.chunks[c.chunk][c.index] }
 // Key returns the key of the entry. The bytes must not be changed, and stay valid after the map changes.
 func (c Cursor) Key() []byte { return c.cell().key() }
 
-// Value returns the value of the entry, on the same terms as Key.
+// Value returns the value of the entry. The bytes must not be changed, and stay valid after the map changes.
 func (c Cursor) Value() []byte { return c.cell().value() }
 
 // Next returns the position after a valid cursor.
@@ -189,8 +189,8 @@ func (m *cells) insert(at Cursor, c cell) {
 	m.chunks[at.chunk] = slices.Insert(m.chunks[at.chunk], at.index, c)
 }
 
-// `split` divides the chunk that contains the cursor, and returns a cursor for the same position after the split. Adding keys in
-// order leaves full chunks behind.
+// `split` divides the chunk that contains the cursor, and returns a cursor for the same position after the split. If keys are added
+// in ascending order, the earlier chunks stay full.
 func (m *cells) split(at Cursor) Cursor {
 	chunk := m.chunks[at.chunk]
 	keep := len(chunk) / 2

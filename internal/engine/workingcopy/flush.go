@@ -7,8 +7,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Seal separates all unflushed changes from later ones, until the sealed ones are all in frames. Its cost is per table, not per entry, unless
-// an older seal is unfinished; that seal is then merged into the new one (rules 6.1 and 6.5).
+// Seal separates all unflushed changes from later changes. The separation lasts until the sealed changes are all in frames. If an
+// older seal is unfinished, Seal merges it into the new one (rules 6.1 and 6.5). Otherwise the cost depends only on the number of
+// tables, not on the number of entries.
 func (s *Store) Seal() {
 	for _, t := range s.tables {
 		if len(t.sealed) == 0 {
@@ -36,8 +37,8 @@ func (s *Store) Dissolve() {
 	s.sealedGen = 0
 }
 
-// dropOld discards the values that only an unfinished seal needed, if a newer value will replace them. For entries with a detail,
-// it merges the two changes, because the newer operations do not include the effect of the older ones.
+// dropOld discards each sealed value of an unfinished seal that a newer value will replace. For an entry with a detail, it merges
+// the sealed change with the newer change instead, because the newer operations do not include the effect of the older ones.
 func (s *Store) dropOld() {
 	if s.sealedGen == 0 {
 		return

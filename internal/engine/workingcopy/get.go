@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ErrMalformed means that an answer does not match its request, which is a bug in the host or of this client.
+// ErrMalformed means that an answer does not match its request, which is a bug in the host or in this client.
 var ErrMalformed = errors.New("malformed answer")
 
 // Request is one Get: keys, and the entries that wait for them.

@@ -2,8 +2,8 @@ package workingcopy
 
 import "hash/maphash"
 
-// `seed` is the same for all indexes of the process; it differs from one process to the next, so that nobody can choose keys that
-// collide.
+// `seed` is the hash seed of all indexes in the process. It differs from one process to the next, so that nobody can choose keys
+// that collide.
 var seed = maphash.MakeSeed()
 
 // An `index` maps keys to their lines, with open addressing. Eight slots fill one CPU cache line.

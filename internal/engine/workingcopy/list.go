@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// doubledBytes is the size up to which the capacity of a list doubles. The built-in `append` alone would copy a growing list about
-// five times.
+// doubledBytes is the size up to which a list's capacity is doubled whenever the list grows. The built-in `append` grows a slice
+// more slowly, and would copy the list about five times.
 const doubledBytes = 128 << 10
 
 // applyToList applies an operation to a known list without a TTL, and records the operation in c.

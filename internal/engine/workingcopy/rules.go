@@ -16,7 +16,7 @@ type Rules struct {
 	// Op is the operation that Apply accepts besides PUT and DELETE: APPEND for a list, or ADD, MIN or MAX, except for sums of
 	// float64. Two such operations can be merged into one.
 	Op statevalue.Op
-	// Blind is set if keys are not prefetched until the program has read one.
+	// Blind is set if the table does not prefetch keys until the program first reads one.
 	Blind bool
 }
 

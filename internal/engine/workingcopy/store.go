@@ -18,8 +18,8 @@ type Store struct {
 	byID          map[uint32]*Table
 	timers        []*Timers
 	coPartitioned bool
-	// startedEmpty is set as long as no answer from the host contradicts Options.StartsEmpty. `answers` counts the answered keys
-	// until then.
+	// startedEmpty begins as Options.StartsEmpty, and is cleared once the store can no longer assume that it holds all keys.
+	// `answers` counts the keys that the host has answered until then.
 	startedEmpty bool
 	answers      int
 	maxBytes     int

@@ -92,7 +92,8 @@ func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []E
 			found[i*stride] = e.use()
 			continue
 		}
-		// The key is new, or was new when the batch was searched, or its hash collides with another key.
+		// Fall back to a full lookup: the key is new, or was new when the batch was searched, or its hash collides with that of
+		// another key.
 		found[i*stride] = t.entry(group, hashes[i], key)
 	}
 }
@@ -196,8 +197,8 @@ func (t *Table) find(x *index, hash uint32, key []byte) (Entry, bool) {
 // `searched` is the approximate number of key groups that Elsewhere searches for each key.
 const searched = 8
 
-// Elsewhere looks for the same key in another key group of a co-partitioned table. With many groups it checks only a sample of keys, the same
-// in every group, to keep the cost constant.
+// Elsewhere looks for the same key in another key group of a co-partitioned table. If there are many groups, it checks only a
+// sample of the keys, to keep the cost constant. The sample is the same in every group.
 func (t *Table) Elsewhere(group uint32, key []byte) (other uint32, found bool) {
 	hash := hashOf(key)
 	if every := uint32(len(t.groups) / searched); every > 1 && hash%every != 0 {

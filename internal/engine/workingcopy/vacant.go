@@ -4,14 +4,15 @@ import "github.com/holdfast-io/holdfast/internal/statevalue"
 
 // A store that started empty, and has evicted no value, holds every key that its host stores. A new key then needs no Get.
 
-// probedKeys is the number of keys that the host must report as absent before the store stops asking.
+// probedKeys is the number of keys that the host must report as absent before a store that started empty stops sending Gets for new
+// keys.
 const probedKeys = 4096
 
 // hasAllKeys reports whether a key that the store lacks is known to have no value.
 func (s *Store) hasAllKeys() bool { return s.startedEmpty && s.answers >= probedKeys }
 
-// noteAnswer records the host's answer for an entry. A value can only stem from this attempt if the entry was changed before it was
-// read.
+// noteAnswer records the host's answer for an entry, to verify that the store started empty. A value in the answer can come from
+// this attempt only if the entry was changed before it was read.
 func (e Entry) noteAnswer(found bool) {
 	s := e.table.store
 	if s.answers < probedKeys && found && e.seq == 0 {

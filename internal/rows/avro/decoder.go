@@ -42,7 +42,7 @@ func (s *Schema) ConnectDecoder(reader *Schema, connect ConnectTypes) rows.Trans
 		value = d.record(root, target)
 	}
 	return func(dst, payload []byte) ([]byte, error) {
-		if root.Type == "bytes" && !root.isDecimal() { // Confluent's serializers write no length then
+		if root.Type == "bytes" && !root.isDecimal() { // Confluent's serializers write top-level bytes without a length
 			return rows.AppendBytes(dst, payload), nil
 		}
 		d.in, d.short, d.depth, d.skipped = payload, false, 0, 0
@@ -81,7 +81,8 @@ func (d *decoder) take(n int64) []byte {
 	return taken
 }
 
-// withinLimits ends loops whose count is not backed by input, such as an array of a billion nulls.
+// withinLimits returns an error once decoding has exceeded its limits. It ends loops that consume no input, such as an array of a
+// billion nulls.
 func (d *decoder) withinLimits(dst []byte) error {
 	switch {
 	case d.short:

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// `defaults` encodes the default values of fields. A default may use the defaults of its own fields, so the work is bounded.
+// `defaults` encodes the default values of fields. A default may expand to the defaults of its own fields, so `steps` limits the
+// work.
 type defaults struct{ steps int }
 
 // `of` returns the encoded default of field i.

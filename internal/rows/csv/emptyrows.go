@@ -27,8 +27,8 @@ func (r *reader) learnEmptyRows(head []byte, eventTime string) {
 	})
 }
 
-// takeEmpty handles the empty record of n bytes that has just been split, and reports whether it has produced r.row. It may instead
-// read ahead, and leave the record to be split again.
+// takeEmpty handles the empty record of n bytes that has just been split, and reports whether it has produced r.row. If takeEmpty
+// has to read ahead first, it leaves the record to be split again.
 func (r *reader) takeEmpty(n int) (isRow bool, err error) {
 	e := &r.empty
 	if len(r.fields) < min(r.width, 2) || len(r.fields) == 0 { // a comment, or an empty line among several columns
@@ -47,7 +47,7 @@ func (r *reader) takeEmpty(n int) (isRow bool, err error) {
 	return true, nil
 }
 
-// restIsEmpty reports whether no value follows in the file, or within the size of the largest record.
+// restIsEmpty reports whether the rest of the file contains no value. It looks ahead by at most the maximum record size.
 func (r *reader) restIsEmpty() (bool, error) {
 	for len(bytes.TrimLeft(r.Data, string(r.delimiter)+" \t\r\n")) == 0 {
 		if r.EOF {

@@ -161,8 +161,8 @@ func mostCommon(records []record, measure func(record) int) (common, count int) 
 	return common, count
 }
 
-// headerByShape finds the header when no names are declared. It skips narrower lines above a table only if they are
-// clearly a title: an empty row follows them, or the header is the last line without numbers.
+// headerByShape finds the header when no names are declared. It skips narrower lines above the table only if they are clearly a
+// title. That is the case if an empty row follows them, or if the header is the last line without numbers.
 func headerByShape(records []record) (int, error) {
 	usual, _ := mostCommon(records, func(r record) int { return len(r.cells) })
 	i := slices.IndexFunc(records, func(r record) bool { return len(r.cells) >= max(usual, 1) })

@@ -38,8 +38,8 @@ var (
 	errNoNumber        = rows.Reject("expected a number without a unit or other text; remove the text, or declare the column as STRING. If the text means null, set csv.null-literal")
 )
 
-// `outlier` is the maximum number of ambiguous values that one unambiguous value may decide. A stray cell must not multiply a
-// column by 1,000.
+// `outlier` limits how many ambiguous numbers, such as 1,234, may take their decimal separator from one unambiguous number in the
+// same column. The limit keeps a stray cell from multiplying a column by 1,000.
 const outlier = 20
 
 // `evidence` counts the values of a column that can have only a decimal point, only a decimal comma, or either.
@@ -70,7 +70,7 @@ func evidenceOf(cells []string, kind rows.Kind, delimiter byte) (e evidence) {
 }
 
 // `style` returns the number style that a column's values indicate. commasNearby is true if any column of the file has a decimal
-// comma. That hint can only make a value fail.
+// comma. That hint can make a value fail, but never changes how a value is read.
 func (e evidence) style(delimiter byte, commasNearby bool) numberStyle {
 	switch {
 	case e.commas == 0 && e.points > 0 && e.points*outlier >= e.either:
@@ -83,7 +83,7 @@ func (e evidence) style(delimiter byte, commasNearby bool) numberStyle {
 	return numberStyle{'.', assumed}
 }
 
-// tidyNumber replaces typographic characters, and the minus signs of accounting: (5) and 5-.
+// tidyNumber replaces typographic characters with plain ones, and rewrites accounting negatives such as (5) and 5- as -5.
 func tidyNumber(s string) string {
 	s = typographic.Replace(strings.Map(func(r rune) rune {
 		if r >= '！' && r <= '～' || r == '\u00a0' || r == '\u202f' || r == '\u2009' { // full width, and narrow spaces

@@ -23,7 +23,7 @@ const (
 	ambiguous         // quotes join lines that each have the full width
 )
 
-// learnQuoting decides whether quotes are ordinary text. Many programs write tabs or bars between fields and never quote one.
+// learnQuoting decides whether quotes are ordinary text. Many programs separate fields with tabs or bars, and never quote a field.
 func (r *reader) learnQuoting(header, body []byte, eof bool) {
 	if r.format.Read.NoQuotes != "" || r.escape != 0 || r.width < 2 || r.delimiter != '\t' && r.delimiter != '|' ||
 		bytes.IndexByte(header, r.quote) >= 0 {
@@ -89,8 +89,8 @@ func (r *reader) hasEscapedQuote(line []byte) bool {
 	return r.escape == 0 && bytes.Contains(line, []byte{'\\', r.quote})
 }
 
-// `cut` splits the next record, and returns its length. If its quotes make no sense, only its first line fails, so that a stray
-// quote does not swallow the rows after it.
+// `cut` splits the next record, and returns its length. If the record's quotes make no sense, only the record's first line fails,
+// so that a stray quote does not swallow the rows after it.
 func (r *reader) cut() (int, error) {
 	for {
 		n, err := r.split(r.Data, r.EOF)

@@ -145,8 +145,8 @@ func (r *reader) findLayout(head []byte, eof bool, delimiters []byte) (layout, e
 	return r.format.findLayout(head, eof, delimiters)
 }
 
-// checkTitle fails if a line above the header could be a row: the line has values in most columns, and none of them contradicts its
-// type.
+// checkTitle fails if a line above the header could be a data row. That is the case if the line has values in most columns, and no
+// value contradicts its column's type.
 func (r *reader) checkTitle(head []byte, above []record) error {
 	for _, line := range above {
 		text := head[line.start:line.end]
@@ -198,7 +198,8 @@ func unused(name string, taken map[string]int) string {
 	return name
 }
 
-// learnSpellings infers each column's spelling from its unambiguous values, and applies it to the ambiguous ones.
+// learnSpellings infers how each column writes numbers and dates from the column's unambiguous values. The ambiguous values are
+// then read in the same way.
 func (r *reader) learnSpellings(records []record) {
 	found := make([]evidence, len(r.columns))
 	for i := range r.columns {

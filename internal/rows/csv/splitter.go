@@ -161,7 +161,7 @@ func (s *splitter) quoted(text []byte, start int, eof bool) (int, error) {
 }
 
 // unescape copies the text from `start` through the last escape before the quote at text[quote], and returns the index after that
-// escape. An escape character before any other character is ordinary.
+// escape. An escape character that precedes anything but a quote or another escape character is ordinary text.
 func (s *splitter) unescape(text []byte, start, quote int) int {
 	for i := start; i < quote; i++ {
 		if text[i] == s.escape && (text[i+1] == s.escape || text[i+1] == s.quote) {

@@ -93,8 +93,8 @@ func (w *writer) appendRow(dst []byte, row rows.Value) ([]byte, error) {
 	return dst, nil
 }
 
-// appendNull appends a null. It avoids an empty line, which many readers skip, if a quoted empty field cannot be mistaken for a
-// value.
+// appendNull appends a null. Many readers skip empty lines, so a null that would leave its line empty is written as a quoted empty
+// field, unless that could be mistaken for a value.
 func (w *writer) appendNull(dst []byte, kind rows.Kind) []byte {
 	mayBeEmpty := kind == rows.String || kind == rows.Bytes || w.Columns == nil
 	if len(w.columns) == 1 && w.Null == "" && !mayBeEmpty {
@@ -120,7 +120,8 @@ func (w *writer) appendValue(dst []byte, v rows.Value, kind rows.Kind) ([]byte, 
 }
 
 var (
-	// formulaStart includes the full-width signs, which East Asian spreadsheets also treat as the start of a formula.
+	// formulaStart matches text that a spreadsheet would treat as a formula. It includes the full-width signs, which also start a
+	// formula in East Asian spreadsheets.
 	formulaStart   = regexp.MustCompile(`^([\t\r\n]|\s*[-=+@－＝＋＠])`)
 	negativeNumber = regexp.MustCompile(`^-\d+(\.\d+)?([eE][-+]?\d+)?$`)
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// maxCached limits the total size of the schemas that one JSONDecoder keeps.
+// maxCached limits the total size of the schemas that one JSONDecoder caches.
 const maxCached = 16 << 20
 
 // connectSchema is a schema as Kafka Connect's JsonConverter writes it.

@@ -38,8 +38,8 @@ func (s Settings) NewUnwrapper() *Unwrapper {
 	return u
 }
 
-// `placeholders` returns the JSON that stands for an unchanged TOAST value in columns of text, bytes, bits and hstore, and in
-// arrays of text, bytes, integers, times and UUIDs.
+// `placeholders` returns the JSON values that Debezium sends in place of an unchanged TOAST value. They cover columns of text,
+// bytes, bits and hstore, and arrays of text, bytes, integers, times and UUIDs.
 func placeholders(placeholder string) []string {
 	if placeholder == "" {
 		return nil

@@ -16,7 +16,7 @@ import (
 
 const root = "registry:///registered-schema"
 
-// `references` replaces the library's loader, which reads files.
+// `references` loads referenced schemas from memory. It replaces the library's loader, which reads files.
 type references []rows.NamedSchema
 
 // Load returns the reference whose name is the longest suffix of the URL. The start of the URL comes from the schema's $id.

@@ -12,7 +12,8 @@ import (
 // floatDigits is the number of significant digits that a float always preserves.
 const floatDigits = 15
 
-// stringOrFraction matches strings too, so that the digits inside them are passed over.
+// stringOrFraction matches a JSON string or a number with a fraction. Strings are matched only so that the digits inside them are
+// skipped.
 var stringOrFraction = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+\.\d+(?:[eE][-+]?\d+)?`)
 
 // Warning implements rows.Warner. It looks at the next 128 KiB of the file.
@@ -54,7 +55,8 @@ func hasLongDigits(text []byte) bool {
 	return false
 }
 
-// losesDigits reports whether a number is neither the shortest form of a float, nor the form with 17 digits that C programs write.
+// losesDigits reports whether reading a number as a float would lose digits. It returns false for the shortest form of a float, and
+// for the form with 17 digits that C programs write.
 func losesDigits(number string) bool {
 	if len(number) <= floatDigits {
 		return false

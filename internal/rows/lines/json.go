@@ -75,7 +75,7 @@ type jsonReader struct {
 	row       []byte
 }
 
-// `prepare` gives the reader converters and buffers that hold no memory of earlier records.
+// `prepare` gives the reader new converters and buffers, which releases the memory that earlier records needed.
 func (r *jsonReader) prepare() {
 	j := r.format
 	r.row, r.checker = nil, rows.Checker{}

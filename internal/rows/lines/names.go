@@ -7,10 +7,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// maxNameBytes limits the total size of the names that a speller remembers from earlier objects.
+// maxNameBytes limits the total size of the names that a speller remembers from earlier objects. Above the limit, the speller
+// forgets them all.
 const maxNameBytes = 64 << 10
 
-// maxNames bounds the memory for the names of one object.
+// maxNames is the maximum number of names that a speller holds at once. An object that would exceed it is rejected for having too
+// many fields.
 const maxNames = 2 * maxNameBytes
 
 var (
@@ -18,8 +20,8 @@ var (
 	errTooManyFields  = rows.Reject("an object has more than %d fields", maxNames-maxNameBytes)
 )
 
-// speller validates objects, spells their names like the fields of a type, and adds the partition columns that they lack. If it changes
-// nothing, it costs about as much as validation alone.
+// speller validates JSON objects, rewrites their field names to the spelling that a type uses, and adds any missing partition
+// columns. If it changes nothing, it costs about as much as validation alone.
 type speller struct {
 	fields    rows.Columns
 	constants rows.Constants

@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// stringOrNonFinite also matches strings, so that the words inside them are passed over.
+// stringOrNonFinite matches a JSON string, or a bare NaN or Infinity. Strings are matched only so that the words inside them are
+// skipped.
 var stringOrNonFinite = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?|NaN|-?Infinity`)
 
 // quoteNonFinite puts the bare NaN and Infinity of Python's json.dumps in quotes.

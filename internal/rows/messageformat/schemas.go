@@ -41,7 +41,8 @@ type schemaCache struct {
 	joined  []byte
 }
 
-// schemaID names a schema by the magic byte and id. The same id can mean another schema in a topic of another context.
+// schemaID names a schema by the magic byte and id. The same id can mean a different schema for a topic in another registry
+// context.
 type schemaID struct {
 	id    [1 + 16]byte
 	topic string

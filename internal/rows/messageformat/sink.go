@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/registry"
 )
 
-// IDsProperty is the property that pins the schemas of a sink.
+// IDsProperty is the property that pins a sink to specific schemas, by listing their registry ids.
 const IDsProperty = "registry.schema-ids"
 
 // Sink is the format of a sink. It is safe for concurrent use.
@@ -162,7 +162,7 @@ func encoderOf(s registry.Schema, message string, c *rows.Converter) (_ rows.Tra
 	return nil, fmt.Errorf("the type %.20q is not supported", s.Type)
 }
 
-// IDs returns the value of IDsProperty that pins the schemas.
+// IDs returns the ids of these schemas, in the form that IDsProperty takes.
 func (s *Schemas) IDs() string {
 	var ids []string
 	for _, slot := range s.slots {
@@ -200,8 +200,8 @@ func (s *Schemas) NewEncoder() *Encoder {
 // Dropped returns the number of unknown fields that were ignored.
 func (e *Encoder) Dropped() int64 { return e.converter.Dropped }
 
-// Encode encodes a key and a value for the topic with the given index. The results are valid until the next call. Nil stays nil, so
-// a null value is a tombstone.
+// Encode encodes a key and a value for the topic with the given index. The results are valid until the next call. A nil key or
+// value stays nil, so a null value becomes a tombstone.
 func (e *Encoder) Encode(topic int, key, value []byte) (_, _ []byte, err error) {
 	defer contain(&err)
 	if encode := e.slots[2*topic+1]; key != nil && encode != nil {

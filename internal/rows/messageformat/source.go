@@ -86,8 +86,8 @@ func (s *Source) NewDecoder(env registry.Env) *Decoder {
 	return d
 }
 
-// NoticeWith makes Decode call `notice` once for each column whose value a new row lacks, and for the types whose values Debezium
-// changes.
+// NoticeWith makes Decode call `notice` when Debezium loses data. Decode reports each column whose value is missing from a new row,
+// once per column. It also reports the types whose values Debezium alters.
 func (d *Decoder) NoticeWith(notice func(kind, text string)) {
 	const mostColumns = 100
 	if d.unwrapper == nil || notice == nil {
@@ -161,7 +161,7 @@ func (d *Decoder) Decode(ctx context.Context, m *Message) (keep bool, err error)
 	return err == nil, err
 }
 
-// Shrink drops the buffers of earlier messages.
+// Shrink releases the buffers that earlier messages used.
 func (d *Decoder) Shrink() { d.key.row, d.value.row, d.change = nil, nil, nil }
 
 // Consumes reports whether a header only describes the encoding that Decode removes.

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// Parquet has no duration type, so Arrow writes plain integers and stores its own schema under this footer key.
+// arrowSchemaKey is the footer key under which Arrow stores its own schema. The reader needs that schema to recognize durations,
+// which Arrow writes as plain integers because Parquet has no duration type.
 const arrowSchemaKey = "ARROW:schema"
 
 // Numbers of fields and types in Arrow's Message.fbs and Schema.fbs.

@@ -50,8 +50,8 @@ func (p *schemaParser) parse(parent *node, depth int) *node {
 	return n
 }
 
-// assembler consumes the entries of one value from the columns, and appends its JSON. After an error, which is a
-// *rows.Rejection, the columns are somewhere within the row.
+// assembler consumes the entries of one value from the columns, and appends its JSON. Any error is a *rows.Rejection, and leaves
+// the column readers at an arbitrary position within the row.
 type assembler func(dst []byte) ([]byte, error)
 
 // `field` returns the assembler of a node that may be null or repeated, and adds its columns to r.columns.
@@ -67,7 +67,8 @@ func (r *reader) field(n *node) assembler {
 	return orElse("null", n, r.columns[first:], present)
 }
 
-// orElse returns an assembler that appends `text` if the node is absent. Each column then has one entry without a value.
+// orElse returns an assembler that calls `present` if the node is present, and appends `text` otherwise. For an absent node, it
+// skips the one valueless entry in each column.
 func orElse(text string, n *node, columns []*columnReader, present assembler) assembler {
 	return func(dst []byte) ([]byte, error) {
 		if columns[0].definition >= n.defined {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/pack"
 )
 
-// A page ends with the row that reaches one of these limits.
+// The limits of a page. A page ends after the row that makes it reach one of them.
 const (
 	pageBytes   = 128 << 10
 	pageEntries = 20000
@@ -134,7 +134,8 @@ func appendLevels(dst, levels []byte, highest byte) []byte {
 	return out
 }
 
-// appendHybrid is the inverse of the `hybrid` decoder. It packs groups of eight values until a group starts a run.
+// appendHybrid appends `values` in the encoding that `hybrid` decodes. It writes eight or more equal values as a repeated run, and
+// bit-packs the other values in groups of eight.
 func appendHybrid[T byte | uint32](dst []byte, values []T, width uint) []byte {
 	for len(values) > 0 {
 		n := runLength(values)

@@ -50,7 +50,7 @@ func markText(n *node, t *rows.Type) {
 	}
 }
 
-// keepCounts leaves a duration as a count of its unit if the declared type is a number.
+// keepCounts makes the reader return a duration as a plain count of its unit if the column is declared as a number.
 func keepCounts(n *node, t *rows.Type) {
 	if t.Kind.Numeric() {
 		n.unit = 0
@@ -88,7 +88,7 @@ func timeFor(n *node, field rows.Type) *rows.Type {
 	}
 	fits := field.Kind == kind || field.OptionalZone && kind == rows.Timestamp
 	switch {
-	case fits && field.OptionalZone && inNanos: // Python would round, also into the next day
+	case fits && field.OptionalZone && inNanos: // Python would round the nanoseconds, possibly into the next day
 		return &rows.Type{Kind: kind, Precision: field.Precision}
 	case fits || !field.Kind.Temporal() || kind == rows.Instant:
 		return nil

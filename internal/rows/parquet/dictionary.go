@@ -6,7 +6,8 @@ import (
 	"hash/maphash"
 )
 
-// maxDictionary is the size after which a chunk's further pages are PLAIN.
+// maxDictionary is the size limit of a chunk's dictionary. Once the dictionary exceeds it, the chunk's remaining pages use the
+// PLAIN encoding.
 const maxDictionary = 1 << 20
 
 var seed = maphash.MakeSeed()

@@ -39,7 +39,7 @@ func (h *hybrid) next() int {
 	return h.value
 }
 
-// `unpack` sets the `value` and `repeats` fields.
+// `unpack` decodes the next repeated run or bit-packed value into the `value` and `repeats` fields.
 func (h *hybrid) unpack() {
 	if h.width == 0 {
 		h.repeats = math.MaxUint64

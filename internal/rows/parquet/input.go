@@ -7,8 +7,8 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 )
 
-// Damage can show at any value, so decoders unwind with one of these panics, as encoding/gob does. reader.catch
-// turns them into errors.
+// Damage can show up at any value, so decoders report errors by panicking with one of these types, as encoding/gob does.
+// reader.catch turns the panics into errors.
 type (
 	damage string              // the file is corrupt, or uses a feature that is not supported
 	outage struct{ err error } // the storage has failed, or the node has no room
@@ -66,8 +66,8 @@ const (
 // maxListed limits the number of structures in a footer's lists. listedBytes is the approximate size of each decoded structure.
 const maxListed, listedBytes = 2 << 20, 100
 
-// unmarshal decodes the Thrift structure at the start of b and returns its length, or 0 if b ends within it.
-// It walks over the structure first, because the library allocates whatever a length says.
+// unmarshal decodes the Thrift structure at the start of b and returns its length, or 0 if b ends within it. It first checks the
+// structure itself, because the library would allocate as much memory as any length field claims.
 func unmarshal(b []byte, v any) int {
 	n, _ := measure(b)
 	if n == 0 {

@@ -54,7 +54,8 @@ func (m *pageMemory) release() {
 	m.budget.Fit(0, 0)
 }
 
-// mapTempFile maps a new file without a name. The file is written first, so that a full disk is an error and not a signal.
+// mapTempFile maps a new unnamed file into memory. The file is filled first, so that a full disk causes an error here instead of a
+// signal later.
 func mapTempFile(dir string, size int) ([]byte, error) {
 	f, err := os.CreateTemp(dir, ".pages-")
 	if err != nil {

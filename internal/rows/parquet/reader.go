@@ -68,8 +68,8 @@ func (r *reader) catch(err *error) {
 
 func (r *reader) readAt(b []byte, offset int64) { must(r.file.ReadFull(b, offset)) }
 
-// `grow` returns a buffer of n bytes for the current row group. The result is either `old`, or a new buffer into which nothing has
-// been copied.
+// `grow` returns a buffer of n bytes for the current row group. It reuses `old` if that is large enough. Otherwise it allocates a
+// new buffer, and does not copy the content of `old`.
 func (r *reader) grow(old []byte, n int) []byte {
 	if n <= cap(old) {
 		return old[:n]

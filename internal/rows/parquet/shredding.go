@@ -120,7 +120,8 @@ func (w *writer) entries(e *format.SchemaElement, l level, t *rows.Type) shredde
 	keyType.NotNull = true
 	key, value := w.field(inner, "key", keyType), w.field(inner, "value", *t.Elem)
 	entries := repeat(inner, w.columns[first:], rows.Fields, key, value)
-	// Keys that differ in the row may be equal in their type, and readers refuse a file with duplicate keys.
+	// Normalize the map's keys, because keys that differ in the row may become equal when converted to the key type, and readers
+	// refuse a file with duplicate keys.
 	normalize := w.converter.Normalizer(&rows.Type{Kind: rows.Map, Key: t.Key, Elem: &rows.Type{}})
 	var normal []byte
 	return func(v rows.Value, repetition byte) (err error) {

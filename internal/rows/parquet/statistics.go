@@ -7,7 +7,8 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// maxBound is the length of the longest value that goes into the footer.
+// maxBound is the maximum length of a value in a chunk's statistics. If any value is longer, the footer gets no least and greatest
+// value for that chunk.
 const maxBound = 256
 
 // `bounds` holds the least and greatest values of a chunk. Readers use them to skip row groups.

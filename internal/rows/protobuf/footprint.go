@@ -10,7 +10,7 @@ import (
 const (
 	// messageBytes and valueBytes are the approximate numbers of bytes that dynamicpb uses for a message and for any other value.
 	messageBytes, valueBytes = 500, 50
-	// `harmless` is the size up to which no payload can need much memory.
+	// `harmless` is the payload size up to which decoding cannot need much memory, so that no estimate is necessary.
 	harmless = 64 << 10
 )
 

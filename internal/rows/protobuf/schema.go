@@ -24,7 +24,8 @@ const (
 	decimal    = `syntax = "proto3"; package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`
 )
 
-// builtIn declares the common files that a registry lets schemas import without a reference, besides google/protobuf.
+// builtIn holds the source of the common .proto files that a registry lets schemas import without a reference. The google/protobuf
+// files are not listed here.
 var builtIn = map[string]string{
 	"google/type/date.proto":        googleType + `message Date { int32 year = 1; int32 month = 2; int32 day = 3; }`,
 	"google/type/timeofday.proto":   googleType + `message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }`,
@@ -80,8 +81,8 @@ func Parse(s rows.SchemaText) (*Schema, error) {
 	return &Schema{file, notBase64 != nil}, err
 }
 
-// `countable` yields the messages with their indexes. The indexes refer to the registered form of the schema, and a schema
-// registered as text has no messages for map entries.
+// `countable` yields the messages that Confluent's message indexes can refer to, each with its index. The indexes refer to the
+// registered form of the schema, and a schema registered as text has no messages for map entries.
 func (s *Schema) countable(messages protoreflect.MessageDescriptors) iter.Seq2[int, protoreflect.MessageDescriptor] {
 	return func(yield func(int, protoreflect.MessageDescriptor) bool) {
 		index := 0

@@ -31,7 +31,7 @@ const (
 	JSON     = "JSON"
 )
 
-// ErrNotFound is the registry's own answer that it has no such subject, version or schema.
+// ErrNotFound means that the registry itself answered that it has no such subject, version or schema.
 var ErrNotFound = errors.New("not found in the registry")
 
 var errNoSuchPath = errors.New("answers with HTTP 404 and no schema")
@@ -185,8 +185,9 @@ func (c *Client) call(ctx context.Context, path string, body []byte) (d document
 	return d, c.failure(response.StatusCode, d)
 }
 
-// `failure` converts an error response to an error, based on the registry's own error codes. A 404 from a proxy or a wrong URL must
-// not fail records. The error quotes a response only if it comes from a registry.
+// `failure` converts an error response to an error, based on the registry's own error codes. A plain 404 from a proxy or a wrong
+// URL must not be taken for a missing schema, which would fail records. The error quotes a response only if it comes from a
+// registry.
 func (c *Client) failure(status int, d document) error {
 	switch {
 	case status == http.StatusOK && (d.Schema != "" || d.ID != 0):

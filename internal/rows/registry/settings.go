@@ -25,7 +25,7 @@ type Settings struct {
 	Key         Secret `key:"registry.ssl.key" doc:"A reference to the key of the client certificate."`
 }
 
-// URL is the normal form of a registry's address: with a port, and without a slash at the end.
+// URL is a registry's address in normalized form, which includes a port and has no trailing slash.
 type URL string
 
 func (u URL) String() string { return string(u) }

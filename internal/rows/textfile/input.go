@@ -15,7 +15,7 @@ const (
 	blockSize = 256 << 10
 	// HeadSize is how much of a file's start a format may examine to find its layout.
 	HeadSize = 128 << 10
-	// keptOfOversized is how much of a record above the limit goes into its dead letter.
+	// keptOfOversized is how many bytes of an oversized record are copied into its dead letter.
 	keptOfOversized = 64 << 10
 )
 
@@ -75,8 +75,8 @@ func (in *Input) More() error {
 	return nil
 }
 
-// `grow` resizes the buffer if necessary, and returns the part to fill. It reads little beyond a large record, so that Shrink has
-// little to keep.
+// `grow` resizes the buffer if necessary, and returns the part to fill. For a large record that part extends only a little beyond
+// the data read so far, so that Shrink has little to keep.
 func (in *Input) grow(size int) ([]byte, error) {
 	in.large = in.large || len(in.Data) >= budget.LargeRecord
 	if !in.large {

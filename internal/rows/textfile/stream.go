@@ -36,7 +36,7 @@ func (e *Encoding) UnmarshalText(name []byte) (err error) {
 	return nil
 }
 
-// maxWindow is the largest zstd window size. It matches the zstd command's default limit.
+// maxWindow is the largest zstd window size that a file may use. It matches the zstd command's default limit.
 const maxWindow = 128 << 20
 
 var (
@@ -52,7 +52,7 @@ var (
 		{"\xff\xfe", utf16LE}, {"\xfe\xff", utf16BE}, {"\xef\xbb\xbf", unicode.UTF8},
 	}
 
-	// notText lists the first bytes of files that people mistake for text.
+	// notText lists the magic bytes of binary file formats that people mistake for text.
 	notText = map[string]string{
 		"PAR1\x15":         "a Parquet file; set format to parquet",
 		"PK\x03\x04":       "a ZIP archive or an Excel workbook; unpack it, or save it as CSV",

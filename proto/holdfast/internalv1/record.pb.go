@@ -1814,8 +1814,8 @@ type Subtask struct {
 	Suspected []*SuspectedRecord `protobuf:"bytes,29,rep,name=suspected,proto3" json:"suspected,omitempty"`
 	// Records that ended attempts, and are treated as failed.
 	FailedRecords []*v1.RecordPlace `protobuf:"bytes,30,rep,name=failed_records,json=failedRecords,proto3" json:"failed_records,omitempty"`
-	// For a job without checkpoints: the savepoint after which this attempt processed nothing. The next attempt continues
-	// reading from there.
+	// For a job without periodic checkpoints: the checkpoint after which this attempt processed nothing, such as that of
+	// a stop or a take-over. The next attempt continues reading from there.
 	StandsAt uint64 `protobuf:"varint,31,opt,name=stands_at,json=standsAt,proto3" json:"stands_at,omitempty"`
 	// From cluster version 7 on: the attempt ends when this checkpoint completes. See BeginCheckpoint.stopping_node_ids.
 	LeavesAt uint64 `protobuf:"varint,32,opt,name=leaves_at,json=leavesAt,proto3" json:"leaves_at,omitempty"`

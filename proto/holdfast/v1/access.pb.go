@@ -227,7 +227,7 @@ type Grant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A pattern that matches the names of the users who get the role.
 	User string `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	// A pattern that matches the names of the users who get the role.
+	// A pattern that matches the names of the groups whose members get the role.
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	Role  Role   `protobuf:"varint,3,opt,name=role,proto3,enum=holdfast.v1.Role" json:"role,omitempty"`
 	// A pattern that matches the names of the jobs that the role applies to. It must be * for ADMINISTER.

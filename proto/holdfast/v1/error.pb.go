@@ -21,9 +21,9 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ErrorReason lists every reason for which a request can fail. A call that fails carries a
-// google.rpc.ErrorInfo{reason, domain "holdfast"} whose reason is the name of a value without its prefix; frames carry
-// the value itself. Clients switch on the reason, never on text.
+// ErrorReason lists the reasons of all errors, including those of attempts, checkpoints and jobs. A call that fails
+// carries a google.rpc.ErrorInfo{reason, domain "holdfast"} whose reason is the name of a value without its prefix;
+// frames carry the value itself. Clients switch on the reason, never on text.
 type ErrorReason int32
 
 const (
@@ -94,8 +94,8 @@ const (
 	// The node does not have the method, or the service, that was called. Metadata:
 	// method.
 	ErrorReason_ERROR_REASON_METHOD_NOT_FOUND ErrorReason = 33
-	// A file of a checkpoint or savepoint is missing, damaged or from another snapshot. No other state is restored in
-	// its place.
+	// A file of a checkpoint or savepoint is missing or damaged, or is the wrong file. No other state is restored in its
+	// place.
 	ErrorReason_ERROR_REASON_RESTORE_FAILED ErrorReason = 34
 	// The snapshot contains state that the job does not declare. Use --allow-non-restored-state to restore anyway.
 	ErrorReason_ERROR_REASON_NON_RESTORED_STATE ErrorReason = 35
@@ -130,7 +130,7 @@ const (
 	ErrorReason_ERROR_REASON_NODE_NOT_ADDABLE ErrorReason = 63
 	// The removal would leave the cluster without a majority, or unable to lose another node. Metadata: node.
 	ErrorReason_ERROR_REASON_QUORUM_AT_RISK ErrorReason = 64
-	// A leadership transfer or a membership change did not complete in time.
+	// Leadership did not move, or a membership change was refused or did not complete in time.
 	ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED ErrorReason = 65
 	// The caller presented no credentials although they are required, or a token that is unknown or has expired.
 	ErrorReason_ERROR_REASON_UNAUTHENTICATED ErrorReason = 70

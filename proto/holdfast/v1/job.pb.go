@@ -1271,7 +1271,8 @@ const (
 	BarrierThen_BARRIER_THEN_CONTINUE    BarrierThen = 1
 	// Process nothing until the checkpoint is decided: the job ends with it, or continues if it is aborted.
 	BarrierThen_BARRIER_THEN_SUSPEND BarrierThen = 2
-	// Like SUSPEND, but all pending timers and windows fire before the barrier.
+	// Like SUSPEND, but event time first advances to its end, so that all event-time timers and windows fire before the
+	// client seals its state (docs/protocol.md, 15.4).
 	BarrierThen_BARRIER_THEN_DRAIN BarrierThen = 3
 )
 
@@ -2162,7 +2163,8 @@ func (x *Notice) GetText() string {
 // WatermarkStrategy defines how a source generates watermarks.
 type WatermarkStrategy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How far a record's timestamp may lag behind that of an earlier record before the record counts as late.
+	// How far a record's timestamp may lag behind that of an earlier record without making the record late. A record that
+	// lags further may be late (docs/time.md).
 	MaxOutOfOrdernessMs uint64 `protobuf:"varint,1,opt,name=max_out_of_orderness_ms,json=maxOutOfOrdernessMs,proto3" json:"max_out_of_orderness_ms,omitempty"`
 	// A split that has had no unread records for this long stops holding back the watermark. 0 means 5 seconds.
 	IdleMs uint64 `protobuf:"varint,2,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`
@@ -4702,7 +4704,7 @@ type JobSample struct {
 	Lag *int64 `protobuf:"varint,6,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
 	// How far the lowest watermark among the job's final operators lags behind the clock.
 	EventTimeLagMs *int64 `protobuf:"varint,7,opt,name=event_time_lag_ms,json=eventTimeLagMs,proto3,oneof" json:"event_time_lag_ms,omitempty"`
-	// The busy time of the busiest subtask.
+	// The highest busy time and the highest backpressured time among the subtasks.
 	BusyMsPerSecond          *uint32 `protobuf:"varint,8,opt,name=busy_ms_per_second,json=busyMsPerSecond,proto3,oneof" json:"busy_ms_per_second,omitempty"`
 	BackpressuredMsPerSecond *uint32 `protobuf:"varint,9,opt,name=backpressured_ms_per_second,json=backpressuredMsPerSecond,proto3,oneof" json:"backpressured_ms_per_second,omitempty"`
 	unknownFields            protoimpl.UnknownFields
@@ -7038,7 +7040,8 @@ type StopRequest struct {
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The directory for the savepoint. If empty, the job's savepoint directory is used.
 	Directory string `protobuf:"bytes,3,opt,name=directory,proto3" json:"directory,omitempty"`
-	// Fire all pending timers and windows first. The savepoint is then not suitable for resuming the job.
+	// Advance event time to its end first, so that all event-time timers and windows fire. The savepoint is then not
+	// suitable for resuming the job.
 	Drain bool `protobuf:"varint,4,opt,name=drain,proto3" json:"drain,omitempty"`
 	// End the job as CANCELED instead of FINISHED, like Flink's cancel with savepoint.
 	Cancel        bool `protobuf:"varint,5,opt,name=cancel,proto3" json:"cancel,omitempty"`
@@ -8061,8 +8064,8 @@ type SubtaskAck struct {
 	StateBytes uint64 `protobuf:"varint,7,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	// The size of the keys and values flushed since the subtask's last ack, or since its assignment.
 	FlushedBytes uint64 `protobuf:"varint,8,opt,name=flushed_bytes,json=flushedBytes,proto3" json:"flushed_bytes,omitempty"`
-	// How long each phase of the checkpoint took. Absent if the subtask had finished, so that the host could not measure
-	// it.
+	// How long each phase of the checkpoint took. If the host could not measure that, for example because the subtask had
+	// finished, this field is absent or holds only event times.
 	Times *SubtaskCheckpointTimes `protobuf:"bytes,9,opt,name=times,proto3" json:"times,omitempty"`
 	// The snapshot parts of a backend on hosts, and the operator state of any backend. Empty in the answers of
 	// JobService.

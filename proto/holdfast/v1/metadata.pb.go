@@ -759,14 +759,16 @@ type OperatorSnapshot struct {
 	WatermarkMs *int64 `protobuf:"zigzag64,10,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
 	// The data time, or the minimum value for none. If absent, it equals watermark_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,11,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// For a window operator: the time through which windows are closed, as in ClosedWindows.
+	// For a window operator: the time through which windows have been discarded permanently, as in
+	// ClosedWindows.through_ms.
 	ClosedThroughMs *int64 `protobuf:"zigzag64,12,opt,name=closed_through_ms,json=closedThroughMs,proto3,oneof" json:"closed_through_ms,omitempty"`
 	// The operator's totals since the first generation of the job began.
 	Totals *OperatorTotals `protobuf:"bytes,13,opt,name=totals,proto3" json:"totals,omitempty"`
 	// The event time that the operator had reached. Set only if timers of an upstream operator in the same chain were
 	// still due. See ReachedTime.
 	Reached *ReachedTime `protobuf:"bytes,14,opt,name=reached,proto3" json:"reached,omitempty"`
-	// For a window operator: the time through which windows are closed, as in ClosedWindows.
+	// For a window operator: results up to this time may have been emitted without stamps, and so cannot be withdrawn.
+	// See ClosedWindows.unstamped_through_ms.
 	UnstampedThroughMs *int64 `protobuf:"zigzag64,30,opt,name=unstamped_through_ms,json=unstampedThroughMs,proto3,oneof" json:"unstamped_through_ms,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache

@@ -37,7 +37,7 @@ const (
 	FlushOp_FLUSH_OP_MIN FlushOp = 4
 	FlushOp_FLUSH_OP_MAX FlushOp = 5
 	// Appends to a list. The operand holds the elements, each with its length. If the key is absent, they become its
-	// value.
+	// value. For a value that is sent in pieces, the operand is the next piece (docs/protocol.md, 5.14).
 	FlushOp_FLUSH_OP_APPEND FlushOp = 6
 	// Puts entries into a map. The operand holds each entry's key and value, with their lengths.
 	FlushOp_FLUSH_OP_MAP_PUT FlushOp = 7
@@ -846,8 +846,8 @@ type Hello struct {
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
 	// Set if the client supports section 15 of the protocol: watermarks and timers.
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
-	// Describes the client's process. Set by clients that support section 18 of the protocol. The host fills in `id`, and
-	// also `client` if that field is empty.
+	// Describes the client's process. Set by clients that support section 18 of the protocol. The host fills in
+	// process_id, and also `client` if that field is empty.
 	Process       *Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4805,7 +4805,7 @@ type Failed struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	FailureClass FailureClass           `protobuf:"varint,2,opt,name=failure_class,json=failureClass,proto3,enum=holdfast.v1.FailureClass" json:"failure_class,omitempty"`
-	// The reason and the message. The metadata key "stack" holds the stack trace.
+	// The reason and the message. The optional metadata key "stack" says where in the code the failure occurred.
 	Error         *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

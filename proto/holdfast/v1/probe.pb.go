@@ -76,7 +76,7 @@ func (SampleKind) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_probe_proto_rawDescGZIP(), []int{0}
 }
 
-// Process describes a process that runs a program. Older clients report only `id` and `client`.
+// Process describes a process that runs a program. Older clients report only process_id and `client`.
 type Process struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Hello.process_id.
@@ -551,7 +551,7 @@ type LogLine struct {
 	// INFO, WARN or ERROR.
 	Level string `protobuf:"bytes,2,opt,name=level,proto3" json:"level,omitempty"`
 	Text  string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	// The index of the subtask that took the sample. The host sets this field.
+	// The process that logged the line. The host sets this field.
 	Process       *Process `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -280,7 +280,7 @@ func (x *GetResponse) GetOperatorState() *OperatorStateDescriptor {
 
 type StateEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For an operator state: the key of the map, or the index in the list as 8 bytes big endian.
+	// For an operator state: the key of the map, or the index in the list, from 0, as 8 bytes big endian.
 	Key   []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Value []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	// Distinguishes an absent value from an empty one.
@@ -1921,7 +1921,8 @@ func (x *BeginSnapshot) GetJobName() string {
 type OperatorChange struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// If set, the operator and all its state are omitted. No other field may then be set.
+	// If set, the operator and all its state are omitted. Only operator_uid is needed then; the other fields have no
+	// effect.
 	Removed bool `protobuf:"varint,2,opt,name=removed,proto3" json:"removed,omitempty"`
 	// The states whose entries will be sent. They replace any existing states with the same names.
 	States         []*StateDescriptor         `protobuf:"bytes,3,rep,name=states,proto3" json:"states,omitempty"`
@@ -1931,8 +1932,8 @@ type OperatorChange struct {
 	// For a source: the start positions, which replace all of its positions in the base snapshot. A partition without a
 	// position is read from its first offset.
 	Positions []*Position `protobuf:"bytes,6,rep,name=positions,proto3" json:"positions,omitempty"`
-	// The number of key groups that the job will have. 0 means the number in the base snapshot, or 128 for a new
-	// operator.
+	// The number of key groups that the job will have. 0 means the number in the base snapshot. For a new operator it
+	// means 128, or 720 if an operator of the base snapshot has 720 and none has 128, not counting co-partitioned state.
 	MaxParallelism uint32 `protobuf:"varint,7,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
 	// The type of the keys that are sent, as in OperatorInput. It must match the type in the base snapshot if any of that
 	// snapshot's state is kept.

@@ -28,7 +28,7 @@ func ParseRole(name string) (holdfastv1.Role, error) {
 	return 0, fmt.Errorf("there is no role %.64q; the roles are %s", name, RoleNames)
 }
 
-// Includes reports whether one role includes the permissions of another.
+// Includes reports whether the role `has` includes the permissions of the role `needs`.
 func Includes(has, needs holdfastv1.Role) bool {
 	switch {
 	case has == needs, has == holdfastv1.Role_ROLE_ADMINISTER, needs == holdfastv1.Role_ROLE_LOOK:

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// The constant `now` is the time of every call, except in the checks of kinds, which are the only checks with a TTL.
+// The constant `now` is the time that the checks pass to every call. Only the checks of state kinds use other times, because only
+// they have states with a TTL.
 const now = 1_000_000
 
 // batch makes sections.

@@ -51,7 +51,7 @@ func mapKeys(keys ...string) string {
 	return string(b)
 }
 
-// randomKinds makes ops of all kinds on few keys.
+// randomKinds returns a batch of random ops for every kind of state. It uses few keys, so that the ops collide.
 func randomKinds(r *rand.Rand, space keyedstate.SpaceConfig, keys, ops int) *batch {
 	b := &batch{}
 	for range ops {

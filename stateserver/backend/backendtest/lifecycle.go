@@ -141,8 +141,8 @@ func checkReadBounded(t T, f backend.Factory) {
 	runtime.KeepAlive(files) // otherwise freeing the files would hide the memory used for reading
 }
 
-// checkClose checks that a closed state leaves only files that the next attempt can use, that those do not pile up, that a closed
-// backend leaves nothing, and that two states of one backend are independent.
+// checkClose checks that a closed state leaves behind only files that the next attempt can use, and that those files do not pile
+// up. It also checks that a closed backend leaves no files, and that two states of one backend are independent.
 func checkClose(t T, f backend.Factory) {
 	n := newNode(t, f)
 	files := NewFiles()

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// `refusal` describes an invalid batch that follows a valid batch and must be refused.
+// `refusal` describes a test case: an invalid batch that the backend must refuse after applying a valid one.
 type refusal struct {
 	name  string
 	space func() keyedstate.SpaceConfig

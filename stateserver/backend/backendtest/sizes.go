@@ -89,8 +89,8 @@ func checkSizes(t T, f backend.Factory) {
 	}
 }
 
-// checkLengthsAfterRestore checks that a list which is close to the size limit of a value cannot exceed that limit in a state that
-// was restored or loaded.
+// checkLengthsAfterRestore checks that the size limit on values is still enforced after Restore or Load: a list that is close to
+// the limit cannot grow past it.
 func checkLengthsAfterRestore(t T, f backend.Factory) {
 	const list = 1
 	sp := keyedstate.SpaceConfig{End: 4, NumGroups: 4, MaxKeyBytes: 64, MaxValueBytes: 4096, States: []keyedstate.StateConfig{{ID: list, Kind: keyedstate.KindList}}}

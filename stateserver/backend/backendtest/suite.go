@@ -152,7 +152,7 @@ type node struct {
 	dir string
 }
 
-// cacheBytes is the cache that a backend may fill, on the heap or elsewhere.
+// cacheBytes is the cache size that the suite gives a backend. The cache may be on or off the Go heap.
 const cacheBytes = 8 << 20
 
 func newNode(t T, f backend.Factory) *node {

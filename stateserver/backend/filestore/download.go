@@ -20,14 +20,14 @@ const (
 	downloadPause = 2 * time.Second
 )
 
-// PacedBytes is the file size from which a writer waits for the disk to catch up (rule F19).
+// PacedBytes is the file size at which a writer starts to be throttled to the speed of the disk (rule F19).
 const PacedBytes = 1 << 20
 
-// ErrNoRoom means that the disk has no room for a download. The file can still be read.
+// ErrNoRoom means that the disk has no room for a download. The file can still be read remotely.
 var ErrNoRoom = errors.New("the disk has no room for a copy")
 
-// Fetch immediately downloads a file that came from Store.Name, unless it is already on disk. Errors: ErrNoRoom, ErrUnavailable,
-// ErrLost and those of ctx.
+// Fetch immediately downloads a file that came from Store.Name, unless it is already on disk. It may return ErrNoRoom,
+// ErrUnavailable, ErrLost or ctx's error.
 func (f *File) Fetch(ctx context.Context) error {
 	s, e := f.s, f.e
 	s.mu.Lock()

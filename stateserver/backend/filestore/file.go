@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	// ErrUnavailable means that no source has answered, and that a later try may succeed.
+	// ErrUnavailable means that neither a peer nor the checkpoint storage has answered. A later try may succeed.
 	ErrUnavailable = errors.New("a checkpoint file cannot be read now")
 	// ErrLost means that a file is damaged or missing in the checkpoint storage.
 	ErrLost = errors.New("a checkpoint file is lost")
@@ -61,7 +61,8 @@ type File struct {
 	need Need
 	// The field `own` is the path of the user's own copy of the file, or "" if only the store has a copy.
 	own string
-	// `e` is nil until the file is uploaded. At least one of the handles names a file that is in the storage.
+	// `e` is the store's entry for the file, and is nil until the file is uploaded. At least one of the handles names a file that
+	// is in the storage.
 	e       *entry
 	handles []*holdfastv1.StateHandle
 	sources Sources
@@ -87,8 +88,8 @@ func (s *Store) Track(path string, size int64) *File {
 	return &File{s: s, size: size, own: path, need: owned}
 }
 
-// StoredAs records where the file is stored from now on. All handles must have the file's hash. A tracked file becomes available to
-// other users and nodes.
+// StoredAs records the file's locations in the checkpoint storage. All handles must have the file's hash. A file from Store.Track
+// becomes available to other users and nodes.
 func (f *File) StoredAs(from Sources, handles ...*holdfastv1.StateHandle) {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
@@ -102,7 +103,8 @@ func (f *File) StoredAs(from Sources, handles ...*holdfastv1.StateHandle) {
 	}
 }
 
-// Disown hands a tracked file over to the store, which may evict it. The storage must keep the file (rule F4).
+// Disown hands a file from Store.Track over to the store, which may then evict the local copy. The file must remain in the
+// checkpoint storage (rule F4).
 func (f *File) Disown() {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
@@ -154,7 +156,8 @@ func (f *File) Distrust() {
 	f.e.suspect = true
 }
 
-// Suspect reports whether the file must be downloaded before it can be read.
+// Suspect reports whether corrupt bytes were read from the file. A suspect file must be downloaded and verified before it can be
+// read again.
 func (f *File) Suspect() bool {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
@@ -169,9 +172,10 @@ func (f *File) Lost() error {
 }
 
 const (
-	// peerTimeout bounds one read from a peer. A peer that fails, or lacks a file, is left alone for peerPause.
+	// peerTimeout is the timeout for one read from a peer. A peer that fails, or lacks a file, is not asked again for peerPause.
 	peerTimeout, peerPause = 2 * time.Second, 10 * time.Second
-	// distrustTime is how long ranges are read only from the storage after a peer may have sent wrong bytes.
+	// distrustTime is how long the store avoids peers after one may have sent corrupt bytes. During that time, byte ranges are read
+	// only from the checkpoint storage.
 	distrustTime = 10 * time.Minute
 )
 
@@ -224,7 +228,8 @@ func (f *File) readPeer(ctx context.Context, peer Peer, p []byte, offset int64) 
 	return nil
 }
 
-// fromStorage calls the function `read` with the first handle whose file exists. Errors: ErrUnavailable, ErrLost and those of ctx.
+// fromStorage calls the function `read` with the first handle whose file exists. It may return ErrUnavailable, ErrLost or ctx's
+// error.
 func (f *File) fromStorage(ctx context.Context, read func(Storage, *holdfastv1.StateHandle) error) (err error) {
 	f.s.mu.Lock()
 	from, handles := f.sources.Storage, f.handles

@@ -78,8 +78,9 @@ func (r *Reader) Descriptor() Descriptor {
 	return nil
 }
 
-// ReadAt fills p from an offset. A request to a source covers the range [from, to) around p as well, for the reads that follow.
-// Errors: ErrUnavailable, ErrLost, those of ctx, and those of the disk for a tracked file.
+// ReadAt fills p from the given offset. If it has to read remotely, it fetches the whole range [from, to) around p, so that later
+// reads can use those bytes. It may return ErrUnavailable, ErrLost or ctx's error. For a file from Store.Track, it may also return
+// a disk error.
 func (r *Reader) ReadAt(ctx context.Context, p []byte, offset, from, to int64) error {
 	end := offset + int64(len(p))
 	if offset < 0 || end > r.f.size {
@@ -129,7 +130,7 @@ func (r *Reader) readLocal(p []byte, offset int64) (done bool, err error) {
 }
 
 // `reopen` returns a new descriptor to replace one whose read has failed, or nil if the disk has no readable copy. It returns an
-// error only for a tracked file, which may have no other copy.
+// error only for a file from Store.Track, because such a file may have no other copy.
 func (r *Reader) reopen(failed *descriptor, err error) (*descriptor, error) {
 	f := r.f
 	f.s.mu.Lock()

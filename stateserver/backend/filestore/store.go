@@ -211,10 +211,11 @@ func (s *Store) evict(bytes int64, most Need) bool {
 }
 
 const (
-	// ackDelay is how long an unused file is kept even though no checkpoint refers to it. The ack that refers to the file may not
-	// have reached this node's log yet.
+	// ackDelay is how long an unused file is kept even though no checkpoint refers to it. A checkpoint acknowledgement that refers
+	// to the file may not have reached this node's log yet.
 	ackDelay = 2 * time.Second
-	// syncAge is the age at which a copy is synced. By then most tables are gone, and the kernel has written the others.
+	// syncAge is the age at which a copy is synced to disk. By that age most table files have been deleted, and the kernel has
+	// already written the rest, so syncing is cheap.
 	syncAge = 30 * time.Second
 )
 
@@ -231,7 +232,7 @@ func (s *Store) Tidy(now time.Time, named map[Hash]bool) {
 	s.sync(now.Add(-syncAge))
 }
 
-// sync makes durable the copies that arrived before a given time, and gives them the names under which they survive a restart.
+// sync flushes to disk the copies that arrived before the given time, and renames them so that they survive a restart.
 func (s *Store) sync(before time.Time) {
 	var due []*entry
 	isDue := func(e *entry) bool { return filepath.Ext(e.path) == unsynced && e.arrived.Before(before) }
@@ -258,7 +259,7 @@ func (s *Store) sync(before time.Time) {
 // Usage holds the sizes of a store's files, in bytes.
 type Usage struct {
 	// Local is the size of the copies on the disk. Missing is the size of the files that running subtasks must read from elsewhere,
-	// and MissingStandby the size of the files that a keeper lacks.
+	// and MissingStandby the size of the files that this node lacks as a standby.
 	Local, Missing, MissingStandby int64
 	// RemoteReads counts the ranges that were requested from peers or the storage.
 	RemoteReads int64

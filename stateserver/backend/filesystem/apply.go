@@ -42,8 +42,7 @@ func (s *state) apply(sections []keyedstate.Section) error {
 	return err
 }
 
-// safeBytes is the size of a state below which none of its tables can run out of
-// chunks.
+// safeBytes is a state size below which no table of the state can run out of chunks.
 const safeBytes = 1 << 30
 
 // `fits` reports whether the batch stays within all limits even if every key is new.

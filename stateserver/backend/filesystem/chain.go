@@ -29,7 +29,7 @@ type chain struct {
 	parts []part
 	// `logged` is the value of era.logged at the chain's cut.
 	logged int64
-	// tombs is the value of era.tombs at the cut of the chain's full file.
+	// tombs is the value that era.tombs had when the chain's full file was cut.
 	tombs int64
 }
 

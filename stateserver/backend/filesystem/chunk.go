@@ -1,16 +1,17 @@
 package filesystem
 
-// The chunks of a table grow with it, between these sizes. A larger entry gets a chunk of its own.
+// These are the minimum and maximum sizes of a chunk. A table's chunks get larger as the table grows. An entry above the maximum
+// gets a chunk of its own.
 const (
 	minChunk = 512
 	maxChunk = 256 << 10
 	// maxChunks is how many chunks a table can have, because a reference has 16 bits for the chunk.
 	maxChunks = 1 << 16
-	// spareChunks are reserved for rolling back a refused batch.
+	// spareChunks is the number of chunks that a table reserves for rolling back a refused batch.
 	spareChunks = 1 << 8
 )
 
-// ref locates an entry by its chunk and its offset in units.
+// ref locates an entry by its chunk and its offset within the chunk, in 8-byte units.
 type ref uint32
 
 func refOf(chunk, off int) ref { return ref(chunk<<16 | off/unit) }
@@ -27,7 +28,7 @@ type chunk struct {
 	newest uint32 // the newest generation in which any of its entries changed
 }
 
-// `garbage` returns the number of bytes that evacuating the chunk would free.
+// `garbage` returns the number of bytes that would be freed by moving the chunk's live entries elsewhere and dropping the chunk.
 func (c *chunk) garbage(full uint32) int {
 	if c.newest <= full {
 		return c.dead + c.tombs

@@ -15,7 +15,8 @@ const (
 
 	// tombstone marks the deletion of the key in the generation of the entry's last change. No slot refers to a tombstone.
 	tombstone = 1 << 31
-	// `heir` is set if a sealed generation may contain the key, so that the next snapshot must record the key's deletion.
+	// `heir` flags an entry whose key may already be in an earlier snapshot. If the key is deleted, the next snapshot must record
+	// the deletion.
 	heir  = 1 << 30
 	flags = tombstone | heir
 )

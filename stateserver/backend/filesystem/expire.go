@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// cleaner tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, spending credit
-// that is earned with each applied op, as in raftstore/keyed.
+// cleaner tracks the progress of removing expired entries. It walks through the tables of the states with a TTL. To limit the work,
+// each applied op earns credit, and cleaning a table spends credit, as in raftstore/keyed.
 type cleaner struct {
 	state, group int // the next table
 	credit       int64

@@ -18,7 +18,7 @@ const (
 	recordEnd     byte = 3
 
 	recordHead = 8
-	// blockBytes is the size at which a record of entries is closed.
+	// blockBytes is the target size of a record of entries. Once a record reaches this size, the writer starts another.
 	blockBytes = 64 << 10
 )
 

@@ -31,8 +31,8 @@ func (it *items) reset() {
 
 func (it *items) entry(r ref) entry { return entry(it.data[r.chunk()][r.off():]) }
 
-// collect gathers the entries that a table had at generation gen and that changed after generation `from`. For a full snapshot it
-// gathers all entries, without tombstones. The caller holds s.mu, which collect releases briefly from time to time.
+// collect gathers the entries that table t had at generation `gen` and that changed after generation `from`. For a full snapshot it
+// gathers all entries, without tombstones. The caller holds s.mu; collect releases it briefly from time to time.
 func (it *items) collect(s *state, t *table, from, gen uint32, full bool) error {
 	for i := 0; i < len(t.chunks); i++ {
 		if !full && t.chunks[i].newest <= from {

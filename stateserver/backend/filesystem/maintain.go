@@ -3,9 +3,9 @@ package filesystem
 import "time"
 
 const (
-	// maintainCost is the work after which Maintain returns, in the units of table.cost.
+	// maintainCost is the amount of work that one call of Maintain does before it returns, in the units of table.cost.
 	maintainCost = 1 << 14
-	// longestRest bounds the time between two rounds.
+	// longestRest is the maximum pause between two rounds of removing expired entries.
 	longestRest = 6 * time.Hour
 )
 

@@ -1,6 +1,7 @@
 package filesystem
 
-// slotBytes is the average size of a table's index per entry. The index is between three eighths and three quarters full.
+// slotBytes is the average number of bytes that a table's index takes per entry. The index is between three eighths and three
+// quarters full.
 const slotBytes = 16
 
 // footprint is the memory that a state takes.

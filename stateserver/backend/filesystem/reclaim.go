@@ -4,15 +4,16 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// minGarbage is how many dead bytes any table may hold, however small it is.
+// minGarbage is the threshold for reclaiming memory: even a small table is compacted only once it has more dead bytes than this.
 const minGarbage = 4 << 10
 
-// leastShare is the minimum fraction of garbage, in 256ths, at which a chunk is worth evacuating.
+// leastShare is the fraction of a chunk, in 256ths, that must be garbage before its live entries are moved and the chunk is
+// dropped.
 const leastShare = 64
 
-// reclaim frees memory once more than a third of the log is dead. It drops a chunk with only dead entries at once. Otherwise it
-// moves the live entries of the worst chunk to the tail, and drops that chunk. A change thus pays for at most one chunk. Nothing is
-// reclaimed while an open snapshot has yet to be written.
+// reclaim frees memory once more than a third of the table's log is dead. It drops a chunk with only dead entries at once.
+// Otherwise it picks the chunk with the largest share of garbage, moves its live entries to the tail, and drops it. Each change
+// therefore moves at most one chunk. Nothing is reclaimed while an open snapshot has yet to be written.
 func (t *table) reclaim(er *era) {
 	if t.dead <= minGarbage || t.dead <= t.used/3 || er.held {
 		return
@@ -40,7 +41,7 @@ func (t *table) reclaim(er *era) {
 }
 
 // shrink frees every chunk that is mostly garbage, including tombstones that no snapshot needs any more. It must not be called
-// while a snapshot is held.
+// while an open snapshot has yet to be written.
 func (t *table) shrink(er *era) {
 	for i := range t.chunks {
 		if c := &t.chunks[i]; c.garbage(er.full) > c.used/2 {

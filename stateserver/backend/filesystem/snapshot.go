@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// slackTombs is how many bytes of deletions, beyond the size of the state, are kept for the next snapshot.
+// slackTombs is the number of bytes by which tombstones may exceed the size of the state. Beyond that they are dropped, and the
+// next snapshot is a full one.
 const slackTombs = 1 << 20
 
 // snapshot implements [backend.Snapshot].

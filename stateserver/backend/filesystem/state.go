@@ -15,8 +15,8 @@ var errClosed = errors.New("the state is closed")
 
 // state implements [backend.State].
 //
-// mu synchronizes the owner's changes with the goroutine of an open snapshot while that goroutine collects its entries. Data that a
-// cut has sealed never changes, so that goroutine copies it without mu. Get and Scan change nothing, and take no lock.
+// mu synchronizes the owner's changes with the goroutine of an open snapshot while that goroutine collects its entries. Entries
+// from before a cut never change, so that goroutine copies them without holding mu. Get and Scan change nothing, and take no lock.
 type state struct {
 	cfg keyedstate.SpaceConfig
 	err error // why the state is unusable
@@ -120,8 +120,8 @@ func (s *state) getBatch(si, named int, lengths []uint32, keys []byte, dst *keye
 	return rest, true, nil
 }
 
-// MayHaveRows reports whether a state may contain rows of divided lists, maps or values. si is the state's index in the
-// configuration.
+// MayHaveRows reports whether a state may contain lists, maps or values that are split into several rows (see package byentry). si
+// is the state's index in the configuration.
 func (s *state) MayHaveRows(si int) bool { return s.states[si].rows }
 
 // Bytes implements [backend.State].

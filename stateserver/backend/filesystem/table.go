@@ -6,7 +6,8 @@ import (
 
 // era holds the state-wide values that every table needs.
 type era struct {
-	// `gen` is the generation that new changes belong to. A cut seals it.
+	// `gen` is the generation that new changes belong to. A cut seals the generation, which makes its entries immutable, and starts
+	// the next one.
 	gen uint32
 	// `full` is the generation of the full file in the newest completed snapshot. Deletions up to that generation are no longer
 	// needed.
@@ -32,7 +33,7 @@ type table struct {
 	bytes   int64      // keys + values
 	used    int        // bytes of the log
 	dead    int        // total size of the dead entries, in bytes
-	rows    bool       // set once the table has held a row of a divided list, map or value
+	rows    bool       // set once the table has held a row of a list, map or value that is split into rows
 	memory  *footprint // of its state
 }
 

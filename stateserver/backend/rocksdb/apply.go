@@ -188,8 +188,9 @@ func (s *State) resetBatches() {
 	}
 }
 
-// `commit` applies the batches to their trees. It first waits for an open cut if a batch could reach a table before that cut is
-// captured. That can happen if the batch fills the memtable, or if a manual compaction flushes it.
+// `commit` applies the batches to their trees. If a cut is still being captured, a batch must not be flushed to a table before the
+// capture ends. So `commit` first waits for the capture if the batch could fill the memtable, or if a manual compaction could flush
+// it.
 func (s *State) commit() error {
 	for _, t := range s.trees {
 		if t.batch.Empty() {

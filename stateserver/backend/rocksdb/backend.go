@@ -32,8 +32,8 @@ const TransferThreadsOption = "state.backend.rocksdb.checkpoint.transfer.thread.
 // defaultTransferThreads is Flink's default for TransferThreadsOption.
 const defaultTransferThreads = 4
 
-// openTables returns how many tables all states of a node may have open: half of the files that the process may open, which leaves
-// the rest for connections and the log.
+// openTables returns how many table files all states of a node may have open together. That is half of the process's limit on open
+// files; the other half is left for connections and the log.
 func openTables() int {
 	const least, unknown, most = 64, 1 << 10, 1 << 16
 	var limit syscall.Rlimit
@@ -47,10 +47,11 @@ func openTables() int {
 type thresholds struct {
 	// eagerBytes is how many bytes are downloaded before a restore returns.
 	eagerBytes int64
-	// earlyBytes is the size from which a table is uploaded early. Pebble makes tables this large only in its lower levels, where
-	// tables are long-lived.
+	// earlyBytes is the minimum size of a table that is uploaded between checkpoints. Pebble makes tables this large only in its
+	// lower levels, where tables are long-lived.
 	earlyBytes int64
-	// smallTreeBytes is the size below which a tree is folded, and sliceBytes is how much of it is folded at a time.
+	// A tree smaller than smallTreeBytes is folded, which means that its keys are moved into another tree. sliceBytes is how many
+	// bytes are moved in each step.
 	smallTreeBytes int64
 	sliceBytes     int
 }
@@ -154,8 +155,9 @@ const (
 	maxMemTable = 64 << 20
 )
 
-// memTableSize divides a quarter of the memory among the states. Each usually has two memtables, so the n-th state to be opened
-// gets memtables of 1/(8n) of the memory. Pebble takes memtables out of the cache, so the total stays within the limit.
+// memTableSize returns the memtable size for a new state. All states share a quarter of the memory budget. Each usually has two
+// memtables, so the n-th state to be opened gets memtables of 1/(8n) of the budget. Pebble charges memtables to the cache, so the
+// total stays within the budget.
 func (b *Backend) memTableSize() uint64 {
 	size := uint64(maxMemTable)
 	for size > minMemTable && size > uint64(b.memory)/8/uint64(len(b.open)) {

@@ -15,7 +15,7 @@ type unseen struct {
 
 const (
 	slots = 1 << 14
-	// mostWaiting is how many operations of a slot are merged before one of its keys is read.
+	// mostWaiting is how many merge operations a slot may accumulate before a read of one of its keys is forced.
 	mostWaiting = 100
 )
 

@@ -33,15 +33,15 @@ type treeCut struct {
 	flushed <-chan struct{}
 }
 
-// Cut implements backend.State. It only switches to new memtables. The old ones are flushed in the background. Until that is
-// done the new memtables must not fill up (see commit), so that the tables hold exactly the state at the cut.
+// Cut implements backend.State. It only switches to new memtables, and the old ones are flushed in the background. Until that flush
+// is done, the new memtables must not fill up (see commit). The tables then hold exactly the state at the cut.
 func (s *State) Cut(checkpoint uint64) (backend.Snapshot, error) {
 	s.settle()
 	c := &capture{checkpoint: checkpoint, layout: s.layout, meta: s.describe(), done: make(chan struct{})}
 	s.early.calm.Store(!slices.ContainsFunc(s.trees, func(t *tree) bool { return t.room.sinceCut > t.room.most }))
 	err := s.do("cut", func() error {
 		for _, t := range s.trees {
-			// A mark is not a change, so it gets the sequence number of the next change.
+			// This marker changes no data, so it gets the sequence number of the next change.
 			t.batch.Reset()
 			if err := errors.Join(t.batch.LogData([]byte{0}, nil), t.batch.Commit(pebble.NoSync)); err != nil {
 				return err

@@ -16,8 +16,8 @@ import (
 )
 
 // disk is the file system of one tree. It never syncs, because working state does not outlive the process, and checkpoints are
-// uploaded. The first failed write below the root directory, as on a full disk, marks the state as lost. Pebble sees that write and
-// later ones succeed, because it would otherwise retry a flush forever or end the process.
+// uploaded. The first failed write below the root directory, as on a full disk, marks the state as lost. That failure and later
+// ones are hidden from Pebble, which would otherwise retry a flush forever or end the process.
 type disk struct {
 	vfs.FS
 	*life
@@ -80,8 +80,8 @@ func (d *disk) OpenDir(name string) (vfs.File, error) {
 	return &file{File: f, d: d, name: name}, nil
 }
 
-// Link implements vfs.FS. Pebble copies a file if the file system has no hard links, but not after EPERM, which is how Linux
-// reports that.
+// Link implements vfs.FS. If the file system has no hard links, Pebble falls back to copying. But Pebble does not recognize EPERM,
+// the error by which Linux reports missing support, so Link handles that case.
 func (d *disk) Link(oldname, newname string) error {
 	err := d.FS.Link(oldname, newname)
 	if noLinks(err) {

@@ -57,7 +57,7 @@ func readPart(ctx context.Context, files backend.Files, h *holdfastv1.StateHandl
 	return io.ReadAll(r)
 }
 
-// giveAll selects all states for a subtask that has the same key groups.
+// giveAll selects all of the donor's states for adoption. The adopting subtask must have the same key groups.
 func (d *donor) giveAll(to *keyedstate.SpaceConfig) error {
 	if d.Space.Start != to.Start || d.Space.End != to.End {
 		return d.otherGroups(to)

@@ -19,7 +19,8 @@ type earlyUploads struct {
 	// The channel `wake` is nil unless the state uploads early. leastBytes is the minimum size of a table that is uploaded early.
 	wake       chan struct{}
 	leastBytes int64
-	// `calm` is set while memtables are flushed only by checkpoints. Even small tables then survive until the next checkpoint.
+	// `calm` is set while only checkpoints flush memtables. Even small tables then survive until the next checkpoint, so they are
+	// worth uploading early.
 	calm  atomic.Bool
 	queue []queuedTable
 	// `files` holds the uploads that no completed checkpoint is known to refer to.
@@ -126,7 +127,8 @@ func (e *earlyUploads) compacted(t *tree, c pebble.CompactionInfo) {
 	e.poke()
 }
 
-// `begin` uses a checkpoint's base to determine whether the previous ack became part of a completed checkpoint.
+// `begin` is called at the start of a checkpoint. It forgets the early uploads that the completed checkpoint `base` refers to, and
+// marks the others as not acked.
 func (e *earlyUploads) begin(checkpoint uint64, base *backend.Base) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -6,11 +6,12 @@ import (
 	"slices"
 )
 
-// maxTrees is the number of trees that a state may have before one is folded into another. Small trees are folded regardless.
+// maxTrees is the number of trees that a state may have. Above that, the keys of one tree are folded (moved) into another. Small
+// trees are always folded.
 const maxTrees = 4
 
-// `folding` describes a tree whose keys are being moved into another one (rule F9). The moved keys stay in the source tree, outside
-// its spans, so that tree must never receive any keys itself. A restore excises the moved keys.
+// `folding` describes a tree whose keys are being moved into another tree (rule F9). The source tree keeps stale copies of the
+// moved keys outside its spans, so it must never be the target of a fold. A restore removes the stale copies.
 type folding struct{ from, into *tree }
 
 // planFold chooses the next tree to fold, if any.

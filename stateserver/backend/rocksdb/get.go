@@ -204,11 +204,12 @@ func (w *worker) take(l *lookup, r *row, v []byte) error {
 }
 
 const (
-	// iterateKeys is the smallest batch for which an iterator pays off.
+	// iterateKeys is the minimum batch size at which keys are looked up with an iterator. For smaller batches, individual reads are
+	// faster.
 	iterateKeys = 32
-	// maxWorkers is how many keys are looked up at a time while reads wait.
+	// maxWorkers is the maximum number of concurrent lookups when reads have to wait for a disk or a network.
 	maxWorkers = 64
-	// largeAgain is how many keys are looked up before the tables are measured again.
+	// largeAgain is the number of key lookups after which isLarge measures the tables again.
 	largeAgain = 1 << 16
 )
 

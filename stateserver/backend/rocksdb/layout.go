@@ -25,7 +25,7 @@ func (p position) after(group uint32, key []byte) bool {
 	return bytes.Compare(p[keyHeader-groupAt:], key) > 0
 }
 
-// keyIn returns the position as a key of the state with the given number.
+// keyIn returns the position as a tree key in the state with the given number.
 func (p position) keyIn(number uint32) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, number), p...)
 }

@@ -15,7 +15,7 @@ type lengths struct {
 	bounds []uint32
 	// `unknown` is set while the bounds are invalid, because the tree was restored or loaded.
 	unknown bool
-	// readsLeft is the number of reads that high bounds may still force before the next survey begins.
+	// readsLeft counts down the reads that are forced by bounds being too high. When it runs out, the next survey begins.
 	readsLeft int64
 	survey    *survey // nil if none is running
 }
@@ -33,10 +33,10 @@ type survey struct {
 }
 
 const (
-	// leastReads is the least number of reads between two surveys.
+	// leastReads is the minimum number of forced reads between two surveys.
 	leastReads = 1 << 15
-	// A read takes about as long as a survey needs for this many entries, or for this many bytes. So surveys of a large state are
-	// rare enough to cost less than the reads that trigger them.
+	// These constants give the cost of one read: in the same time, a survey scans about entriesPerRead entries or bytesPerRead
+	// bytes. They are used to keep surveys of a large state so rare that they cost less than the reads that trigger them.
 	entriesPerRead, bytesPerRead = 8, 4 << 10
 )
 

@@ -5,9 +5,9 @@ package rocksdb
 type room struct {
 	most uint64 // bytes of the largest memtable
 
-	// The field `size` is the minimum capacity of the memtable. Pebble starts with firstMemTable, and doubles the capacity each time
-	// a memtable fills up, until it reaches the maximum. So once that many more bytes have been written, the capacity has certainly
-	// doubled.
+	// The field `size` is a lower bound on the memtable's capacity. Pebble starts with firstMemTable, and doubles the capacity each
+	// time a memtable fills up, until it reaches the maximum. So once toSize more bytes have been written, the capacity has
+	// certainly doubled.
 	size, toSize uint64
 	// sinceCut is an upper bound on the size of the changes since the last cut.
 	sinceCut uint64
@@ -18,9 +18,10 @@ const (
 	// emptyMemTable is an upper bound on the size of an empty memtable.
 	emptyMemTable = 32 << 10
 
-	// An entry in a memtable is a skip list node: 24 bytes, 8 for each level, the key, 8 bytes of sequence number, the value, and
-	// padding. In the batch it takes at least key, value and 3 bytes. While an entry is written, there must be room for 20 levels.
-	// Afterwards entries average 1.6 levels, so an average of 4 is practically impossible.
+	// These constants bound the memtable space that an entry needs. An entry is a skip list node: 24 bytes, 8 for each level, the
+	// key, 8 bytes of sequence number, the value, and padding. In a batch, the same entry takes at least its key, its value and 3
+	// bytes. While an entry is written, there must be room for 20 levels. Once written, entries average 1.6 levels, so assuming an
+	// average of 4 is safe.
 	entryRoom  = 24 + 20*8 + 8 + 8
 	entryTakes = 24 + 4*8 + 8 + 8
 )

@@ -17,7 +17,8 @@ const Format = "rocksdb"
 // metaName is the name of the snapshot part that holds everything except the tables.
 const metaName = "META"
 
-// The versions of metaName. A snapshot gets the lowest one that can describe it, so that nodes of an earlier release can read it.
+// These are the format versions of the META part. A snapshot uses the lowest version that can describe it, so that nodes of an
+// earlier release can read it.
 const (
 	// oneTree is the version with a single tree, which stores the states under their own numbers.
 	oneTree = 1

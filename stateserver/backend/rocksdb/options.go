@@ -18,8 +18,9 @@ const formatVersion = pebble.FormatColumnarBlocks
 // wait to be flushed. With that many, a cut need not wait for an earlier flush.
 const memTables = 4
 
-// manifestBytes lets Pebble rewrite its manifest as soon as the edits in the manifest outnumber the tables. Each checkpoint copies
-// the manifest, and Pebble allocates 32 KiB for every edit that it copies.
+// manifestBytes is the size limit of Pebble's manifest. It is so low that Pebble rewrites the manifest as soon as the edits in it
+// outnumber the tables. A short manifest matters because each checkpoint copies it, and Pebble allocates 32 KiB for every edit that
+// it copies.
 const manifestBytes = 4 << 10
 
 // options returns the settings of a tree that do not depend on the node's memory.

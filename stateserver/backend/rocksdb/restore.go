@@ -19,7 +19,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// Restore implements backend.State. It follows rule F2, so the argument `files` stays in use after the call.
+// Restore implements backend.State. Tables may still be downloaded after Restore has returned (rule F2), so `files` stays in use
+// after the call.
 func (s *State) Restore(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle) error {
 	d, err := readDonor(ctx, files, handles)
 	if err == nil {

@@ -18,7 +18,7 @@ func (a amount) reaches(limit amount) bool {
 }
 
 var (
-	// sampleLimit is how much of a state is read to measure it, including old versions of entries.
+	// sampleLimit is the maximum amount of data that is read to estimate a state's size. Old versions of entries count towards it.
 	sampleLimit = amount{entries: 1 << 14, bytes: 8 << 20}
 	// leastSample is the minimum part of a sample that must come from complete key groups. A smaller part does not represent the
 	// other groups.
@@ -90,10 +90,10 @@ func (x span) walkTables(state int) (walked, error) {
 
 // measureTables returns the size of a state's data in the tables of one tree.
 //
-// Tables also hold entries that were deleted or written again. The first key groups show which share of the stored bytes is live,
-// and keys are spread over the groups by their hash, so that share is taken for the whole state. If a single key group is too large
-// to be read, each deletion is taken to cancel one value, and an entry that was written again counts twice until a compaction
-// merges both.
+// Tables also hold entries that were deleted or overwritten. measureTables finds the share of live bytes in the first key groups,
+// and assumes that share for the whole state, since keys are spread over the groups by hash. If even a single key group is too
+// large to read, it assumes that each deletion cancels one value. An overwritten entry then counts twice until a compaction merges
+// both versions.
 func (x span) measureTables(state int) (amount, error) {
 	w, err := x.walkTables(state)
 	if err != nil || w.ended {

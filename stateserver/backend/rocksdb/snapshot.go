@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// snapshot is a cut of a state.
+// snapshot is the content of a state at a cut.
 type snapshot struct {
 	s       *State
 	c       *capture

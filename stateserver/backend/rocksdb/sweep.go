@@ -30,13 +30,13 @@ const (
 	sweepPerOp    = 1
 	// sweepSlice is the number of entries examined by a step that no batch triggered.
 	sweepSlice = 1 << 12
-	// longestRest bounds the time between two rounds.
+	// longestRest is the maximum pause between two rounds of removing expired entries.
 	longestRest = 6 * time.Hour
 	// compactBytes is the minimum number of bytes that a round must free in an idle state to trigger a compaction.
 	compactBytes = 1 << 20
 )
 
-// sweepAfter continues the walk after a batch of ops.
+// sweepAfter continues removing expired entries after a batch of `ops` operations.
 func (s *State) sweepAfter(ops int, nowMs int64) error {
 	if len(s.sweeper.states) == 0 || nowMs == 0 {
 		return nil
@@ -45,8 +45,8 @@ func (s *State) sweepAfter(ops int, nowMs int64) error {
 	return s.sweep(sweepPerBatch+sweepPerOp*ops, nowMs)
 }
 
-// sweepByClock continues the walk if a round is due, and reports whether the state is idle and the round unfinished. It must not be
-// called while a cut is open.
+// sweepByClock continues removing expired entries if a round is due. It returns true if the state is idle and the round is
+// unfinished. It must not be called while a cut is open.
 func (s *State) sweepByClock(nowMs int64) (more bool) {
 	w := &s.sweeper
 	if w.dueMs == 0 {
@@ -66,7 +66,7 @@ func (s *State) rest(nowMs int64) {
 	s.sweeper.dueMs = nowMs + max(pause, time.Second.Milliseconds())
 }
 
-// sweep continues the walk for at most n entries.
+// sweep continues the search for expired entries. It examines at most n entries, and removes the expired ones.
 func (s *State) sweep(n int, nowMs int64) (err error) {
 	w := &s.sweeper
 	state := w.states[w.state]

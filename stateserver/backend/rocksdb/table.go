@@ -107,7 +107,7 @@ func (f *tableFile) ReadAt(p []byte, offset int64) (int, error) {
 	return copy(p, f.buffer[offset-f.bufferAt:]), nil
 }
 
-// readPatiently applies rule F3: Pebble sees an error only when the state is lost or closing.
+// readPatiently fills p, retrying failed reads (rule F3). Pebble sees an error only when the state is lost or closing.
 func (f *tableFile) readPatiently(p []byte, offset int64) (int, error) {
 	l := f.life
 	for failures := 0; ; failures++ {

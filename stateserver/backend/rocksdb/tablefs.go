@@ -117,7 +117,8 @@ func (d *tableFS) Remove(path string) error {
 	return nil
 }
 
-// Link implements vfs.FS. Pebble links a table only into a checkpoint, for which a reference is enough.
+// Link implements vfs.FS. Pebble links a table only to add it to a checkpoint, so Link takes a reference to the table instead of
+// creating a file.
 func (d *tableFS) Link(from, to string) error {
 	name, ok := d.tableOf(from)
 	if !ok {

@@ -67,8 +67,8 @@ func (t *tree) addTables(number uint32) (sum tally, err error) {
 	return sum, err
 }
 
-// `share` estimates how much of a state is left in an excised table, given the fraction of its file that the table covers and the
-// range of states in it.
+// `share` estimates one state's tally in a table of which a part has been excised. `fraction` is the fraction of the file that the
+// table still covers, and `first` and `last` are the range of states in it.
 func (all tallies) share(number, first, last uint32, fraction float64) tally {
 	var whole, within int64
 	for n, t := range all {

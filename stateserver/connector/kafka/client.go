@@ -76,7 +76,7 @@ func NewClient(resolved map[string]string, opts ...Option) (*Client, error) {
 // Close closes the connections. Calls that are still running fail.
 func (c *Client) Close() { c.kafka.Close() }
 
-// The keys of the requests whose versions are pinned: see DESIGN.md.
+// These are the API keys of the requests whose versions are pinned. See DESIGN.md.
 const (
 	keyProduce         = 0
 	keyOffsetFetch     = 9
@@ -103,8 +103,8 @@ func newest() *kversion.Versions {
 	return v
 }
 
-// `oldest` returns the lowest request versions to use. Before version 7 of OffsetFetch, a broker does not know require-stable, and
-// kgo would leave it out. Before version 3 of Produce, there are no transactions.
+// `oldest` returns the lowest request versions to use. Before version 7, OffsetFetch lacks the require-stable flag, and kgo would
+// omit the flag. Before version 3, Produce does not support transactions.
 func oldest() *kversion.Versions {
 	v := new(kversion.Versions)
 	v.SetMaxKeyVersion(keyProduce, 3)

@@ -60,8 +60,8 @@ func (p *target) judge(ctx context.Context, producer *producer, out *publish.Out
 	return err
 }
 
-// `divide` lowers the batch size to the topic's limit if that is known, and otherwise halves it. A batch of one record identifies
-// the refused record.
+// `divide` lowers the batch size after a broker has refused a batch. It uses the topic's limit if that is known, and otherwise
+// halves the size. Once a batch holds a single record, that record is known to be the cause.
 func (p *target) divide(ctx context.Context, refused *refusedError) {
 	were := min(p.limit, p.c.settings.maxRequest, refused.size)
 	p.limit = max(were/2, 1)

@@ -88,7 +88,7 @@ func (e *rowEncoder) batches(ctx context.Context, out *publish.Output, f func(pu
 	})
 }
 
-// encode returns a batch whose records keep their numbers. Skipped rows count as discarded.
+// encode returns b with its rows encoded. The records keep their numbers. Skipped rows count as discarded.
 func (e *rowEncoder) encode(out *publish.Output, b publish.Batch) (publish.Batch, error) {
 	n, to := len(b.KeyLengths), b
 	to.Discarded = slices.Clip(b.Discarded)

@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// windowsOnTheirWay is how many windows may be in flight while the next one is filled.
+// windowsOnTheirWay is how many windows (groups of record batches that are sent together) may be in flight while the next one is
+// filled.
 const windowsOnTheirWay = 2
 
 // outlet sends batches in order, with one goroutine and one request at a time for each broker. The first error stops all sending.
@@ -145,7 +146,7 @@ func (o *outlet) produce(node int32, batches []batch) error {
 			return err
 		case len(left) == 0:
 			return nil
-		case time.Since(began) > replicaWait: // readers wait for the transaction
+		case time.Since(began) > replicaWait: // give up, because consumers are blocked while the transaction is open
 			return why
 		}
 		if err := patience.Wait(o.ctx); err != nil {

@@ -130,7 +130,7 @@ func (c *Client) settingOf(ctx context.Context, topic, name string) string {
 	return ""
 }
 
-// errFound ends the reading of a unit.
+// errFound stops the reading of a unit once the wanted record has been found.
 var errFound = errors.New("found")
 
 // `find` rereads the record at the given place in the output.
@@ -153,8 +153,9 @@ func (p *target) find(ctx context.Context, out *publish.Output, at place) (r rec
 // errTaken means that a previously refused record is now accepted, so the units can be published.
 var errTaken = errors.New("the broker has accepted a record that it refused earlier")
 
-// tryRefused sends only the record that was last refused, so that the records before it are not repeatedly written and aborted. The
-// transaction is aborted even if the record is accepted; the next transaction then publishes everything.
+// tryRefused tests whether the broker still refuses the record that it last refused. It sends only that record, so that the records
+// before it are not repeatedly written and aborted. The transaction is aborted even if the record is accepted; the next transaction
+// then publishes everything.
 func (p *target) tryRefused(ctx context.Context, producer *producer, output *publish.Output) error {
 	r, err := p.find(ctx, output, p.refused.records[0])
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// togetherBytes limits the size of units that share one transaction. The transaction is nearly the whole cost of a small unit, so
-// sharing lets a publisher catch up (E7).
+// togetherBytes is the maximum total size of the units that share one transaction. For a small unit, the transaction is nearly the
+// whole cost, so sharing lets a publisher catch up (E7).
 const togetherBytes = 4 << 20
 
 // requestRoom is the approximate size of a request without its batches.

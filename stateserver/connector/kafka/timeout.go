@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// timeout is the transaction timeout of one publisher. It doubles after a transaction was too slow, up to the brokers' maximum,
-// which it finds by bisection.
+// timeout is the transaction timeout of one publisher. The timeout doubles whenever a transaction was too slow, up to the brokers'
+// maximum. The publisher finds that maximum by bisection.
 type timeout struct {
 	now time.Duration
 	// `refused` is the shortest timeout that the brokers have refused, or 0.

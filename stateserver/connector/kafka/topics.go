@@ -29,8 +29,8 @@ type leaders struct {
 	may   int32 // bit mask of the operations that the principal may perform
 }
 
-// allows reports whether the principal may perform an operation on the topic. If the broker does not say, it returns true, and the
-// broker refuses later.
+// allows reports whether the principal may perform an operation on the topic. If the broker has not reported the permissions,
+// allows returns true; a forbidden operation then fails later.
 func (l leaders) allows(op kmsg.ACLOperation) bool {
 	return l.may == math.MinInt32 || l.may&(1<<op) != 0
 }
@@ -135,8 +135,8 @@ func (t *topicCache) forget(topics []string) {
 // ErrTopicStays means that a topic was not deleted, and that retrying will not help.
 var ErrTopicStays = errors.New("the topic stays")
 
-// DeleteTopic deletes a topic if its id is in the list `created`. The request names the id, so it cannot hit a topic that somebody
-// creates under that name meanwhile. A topic that does not exist is not an error. Retry after any error except [ErrTopicStays].
+// DeleteTopic deletes the named topic if its id is in the list `created`. The request identifies the topic by id, so it cannot
+// delete a new topic with the same name. A topic that does not exist is not an error. Retry after any error except [ErrTopicStays].
 func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byte) error {
 	if len(created) == 0 {
 		return fmt.Errorf("%w: there is no record that the job created %q: it existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)

@@ -221,9 +221,9 @@ func (p *producer) commit(ctx context.Context) error {
 	return p.end(ctx, true)
 }
 
-// abort aborts the transaction if that is safe, so that readers can continue sooner. In any case the next epoch aborts it and
-// fences writes that are still in flight. After an abort in the same epoch, brokers that do not verify transactions (before
-// KIP-890) would add such writes to the next transaction.
+// abort aborts the transaction if that is safe, so that readers can continue sooner. It is unsafe while writes are in flight:
+// brokers that do not verify transactions (before KIP-890) would add those writes to the epoch's next transaction. In that case the
+// next epoch aborts the transaction and fences the writes.
 func (p *producer) abort(ctx context.Context) {
 	if p.began.IsZero() || p.ended || p.unanswered.Load() {
 		return

@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// windowBytes is the number of a unit's bytes that are collected before sending, so that a few requests can carry the batches of
-// many partitions.
+// windowBytes is how many bytes of a unit are collected before sending, so that a few requests can carry the batches of many
+// partitions.
 const windowBytes = 4 << 20
 
 // windowCopies is how many windows a commit holds in memory: those in flight, and the open one before and after encoding.

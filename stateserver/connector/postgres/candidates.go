@@ -22,8 +22,8 @@ func (c *candidate) compare(other *candidate) int {
 	return cmp.Or(cmp.Compare(c.Time, other.Time), cmp.Compare(c.Version, other.Version))
 }
 
-// `candidates` holds the provisional rows of some keys, and decides how changes to those rows affect the table (rule K19). A key
-// keeps withdrawn candidates only while it has no other candidates. They then represent a deferred deletion.
+// `candidates` holds the provisional rows of some keys, and decides how changes to those rows affect the table (rule K19). A
+// withdrawn row is kept only while its key has no other candidates. Such a row marks a deletion that has been deferred.
 type candidates struct {
 	byKey    map[keyHash][]*candidate
 	byOrigin map[stamp.Origin][]*candidate

@@ -144,8 +144,8 @@ func (d *decoder) keyOf(candidates ...[]byte) []rows.Value {
 // `filler` matches the placeholders that Debezium puts into a deleted row for the columns that the database has not logged.
 var filler = regexp.MustCompile(`^(null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*")$`)
 
-// checkSent rejects a delete in which all columns except the change's own key are fillers, if the sink's key needs one of those
-// columns.
+// checkSent rejects a delete event that has no real values for the sink's key. That is the case if the sink's key needs a column
+// outside the event's own key, and all columns outside the event's key hold only Debezium's placeholders (see `filler`).
 func (d *decoder) checkSent(key, before rows.Value) error {
 	inKey := func(name string) bool { v, _ := rows.Field(key, name); return !v.IsNull() } // a missing key is rejected later
 	if key.IsNull() || before.IsNull() || !slices.ContainsFunc(d.key, func(i int) bool { return d.field(key, i).IsNull() }) {

@@ -70,12 +70,13 @@ func (a address) place() string {
 	return "postgres://" + net.JoinHostPort(a.host, fmt.Sprint(a.port)) + "/" + url.PathEscape(a.database)
 }
 
-// The constant `neutral` overrides everything that pgx would take from the node's PG* variables and home directory.
+// The constant `neutral` is a connection string that overrides every setting that pgx would otherwise take from the node's PG*
+// variables and home directory.
 const neutral = "host=none port=5432 user=none dbname=none password=none passfile='' sslmode=disable sslcert='' sslkey='' sslrootcert='' sslpassword='' " +
 	"sslcertmode=allow sslnegotiation=postgres connect_timeout=0 target_session_attrs=read-write channel_binding=prefer require_auth='' " +
 	"min_protocol_version=3.0 max_protocol_version=3.0"
 
-// connection is one session. It keeps no state between transactions, so a pooler may be in between.
+// connection is one database session. It keeps no state between transactions, so it also works through a connection pooler.
 type connection struct {
 	pg      *pgconn.PgConn
 	user    string

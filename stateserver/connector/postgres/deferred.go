@@ -12,17 +12,17 @@ const (
 	checkDeferred = "SET CONSTRAINTS ALL IMMEDIATE"
 	// maxSuspectBytes limits the total size of the rows that are kept while searching for the rows that violate a constraint.
 	maxSuspectBytes = 16 << 20
-	// maxSearches limits the number of searches for culprits in one commit. Omitting a culprit can expose an earlier row with the
-	// same key.
+	// maxSearches is how many times one commit may search for the rows that violate a deferred constraint. One search may not be
+	// enough, because omitting such a row can expose an earlier row with the same key.
 	maxSearches = 3
 )
 
 // errTrialEnded makes underSavepoint undo a trial.
 var errTrialEnded = rows.Reject("the trial has ended")
 
-// writeChecked writes the output, and checks deferred constraints after its last row. That check does not identify the offending
-// row. If the check fails, the output is written again without the culprits, or as the last resort with all constraints immediate
-// (rule K21).
+// writeChecked writes the output, and checks deferred constraints after the last row. A failed check does not identify the
+// offending rows. So after a failure, writeChecked searches for those rows and writes the output again without them. As a last
+// resort, it writes the output with all constraints immediate (rule K21).
 func (w *writer) writeChecked(ctx context.Context) error {
 	for searches := 0; ; searches++ {
 		failure, err := w.underSavepoint(ctx, func() error {

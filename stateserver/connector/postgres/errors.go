@@ -39,9 +39,9 @@ func hasCode(err error, prefixes ...string) bool {
 // `raised` reports whether an error comes from RAISE in a function, which may choose any code and message.
 func raised(e *pgconn.PgError) bool { return e.Routine == "exec_stmt_raise" }
 
-// causedByData reports whether a statement may have failed because of the values in it. Types and triggers use any codes, so the
-// function lists the codes that are not caused by data: those of the connection, the transaction, the server's resources and the
-// user's privileges.
+// causedByData reports whether a statement may have failed because of the values in it. Types and triggers can raise any error
+// code, so it returns true for all codes except those about the connection, the transaction, the server's resources and the user's
+// privileges.
 func causedByData(err error) bool {
 	e, fromServer := errors.AsType[*pgconn.PgError](err)
 	switch {
@@ -55,7 +55,8 @@ func causedByData(err error) bool {
 	return !hasCode(err, "08", "25", "28", "3B", "3D", "40", noPrivilege, "53", "55", "57", "58", "72", "F0", "HV", "XX001", "XX002")
 }
 
-// mayBeOfSchema reports whether e is ambiguous: a broken trigger or default can cause it, but so can a bad value for some types.
+// mayBeOfSchema reports whether e may be caused by the schema, such as a broken trigger or default. For some types, a bad value
+// causes the same errors.
 func mayBeOfSchema(e *pgconn.PgError) bool { return !raised(e) && hasCode(e, "0A", "3F", "42", "XX") }
 
 // `reasons` holds replacements for the server's messages, which often quote values.

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// ledgerRows and ledgerBytes bound the rows that are looked up in the ledger together.
+// ledgerRows and ledgerBytes limit the number and the total size of the rows in one ledger lookup.
 const ledgerRows, ledgerBytes = 10_000, 8 << 20
 
 // ledger keeps the provisional rows of an upsert sink in the table holdfast_provisional, in the transaction of a commit (rule K19).
@@ -29,7 +29,8 @@ type ledger struct {
 	types        *pgtype.Map
 }
 
-// openLedger finds out whether the sink has provisional rows, unless it is known to have none.
+// openLedger returns the sink's ledger for one commit. It checks whether the sink has provisional rows, unless `empty` says that
+// there are none.
 func openLedger(ctx context.Context, to *target, empty bool) (*ledger, error) {
 	l := &ledger{to: to, sink: to.JobName + "/" + to.OperatorUID + "/" + to.table}
 	if empty {
@@ -223,7 +224,8 @@ func (l *ledger) store(ctx context.Context, known *candidates) error {
 		"SELECT $1, * FROM unnest($2, $3, $4, $5, $6, $7, $8, $9)", hashes, origins, versions, times, finals, withdrawn, keys, values).Err
 }
 
-// settle forgets the rows that are final, and deletes the withdrawn rows for which no replacement can still be in flight.
+// settle removes from the ledger the rows that have become final. It also deletes the withdrawn rows for which no replacement can
+// still be in flight.
 func (l *ledger) settle(ctx context.Context, out *publish.Output, f func(record) error) error {
 	last := out.Units[len(out.Units)-1]
 	final := int64(math.MinInt64)

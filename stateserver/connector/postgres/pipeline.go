@@ -11,7 +11,7 @@ import (
 const (
 	// Statements with fewer rows than smallGroup go to the server together, up to about pipelineRows rows.
 	smallGroup, pipelineRows = 100, 1000
-	// calmCommits is how many commits must succeed before statements grow again.
+	// calmCommits is how many commits must succeed after a timeout before the limit on rows per request is raised again.
 	calmCommits = 16
 )
 

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// quietWait is how long a sink waits for another sink before reporting that it is waiting.
+	// quietWait is how long a sink waits silently for another sink. After that, it reports that it is waiting.
 	quietWait = 2 * time.Second
-	// parentWait bounds the wait for the sink of a child table, which may be waiting for this sink.
+	// parentWait is the longest that a sink waits for the sink of a child table. The wait is limited because the two sinks may be
+	// waiting for each other.
 	parentWait = time.Minute
 )
 

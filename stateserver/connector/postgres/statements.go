@@ -103,7 +103,8 @@ func (w *writer) insertInto(g *group) string {
 	return fmt.Sprintf("INSERT INTO %s AS target (%s) OVERRIDING SYSTEM VALUE SELECT * FROM given", w.name, w.list(g.columns, "%s", ", "))
 }
 
-// sameKey returns the condition that matches the rows of a group with stored ones. IS NOT DISTINCT FROM could not use the index.
+// sameKey returns the SQL condition that matches a group's rows with stored rows by key. It avoids IS NOT DISTINCT FROM, which
+// cannot use the index.
 func (w *writer) sameKey(g *group) string {
 	conditions := make([]string, len(w.key))
 	for n, i := range w.key {

@@ -56,7 +56,7 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid =
 // The bits of pg_relation_is_updatable.
 const canUpdate, canInsert, canDelete = 4, 8, 16
 
-// columnsQuery follows each column's type through domains and arrays.
+// columnsQuery lists a table's columns. It resolves each column's type through domains and arrays.
 const columnsQuery = `WITH RECURSIVE walk (number, depth, type, modifier, array_type, has_default) AS (
 	SELECT attnum, 0, atttypid, atttypmod, NULL::oid, atthasdef OR attidentity <> '' FROM pg_attribute
 	WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
@@ -70,7 +70,8 @@ SELECT DISTINCT ON (number) attname, type, modifier, array_type IS NOT NULL, for
 	attidentity = 'a', attgenerated <> '', (SELECT typrelid FROM pg_type WHERE oid = type)
 FROM walk JOIN pg_attribute ON attrelid = $1 AND attnum = number ORDER BY number, depth DESC`
 
-// uniqueIndexesQuery reads indnullsnotdistinct through JSON, because servers before 15 lack that column.
+// uniqueIndexesQuery lists a table's unique indexes. It reads indnullsnotdistinct through JSON, because servers before 15 lack that
+// column.
 const uniqueIndexesQuery = `SELECT json_agg(attname), bool_or((to_json(i) ->> 'indnullsnotdistinct')::bool), bool_and(indimmediate)
 FROM pg_index i JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
 WHERE indrelid = $1 AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL GROUP BY indexrelid`

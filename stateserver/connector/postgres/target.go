@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// commitBytes bounds a transaction, unless one checkpoint's output is larger. If the sink has a key, a larger transaction can
-	// combine more changes of the same key.
+	// commitBytes is the maximum size of a transaction, unless a single checkpoint's output is larger. keyedCommitBytes applies
+	// instead if the sink has a key, because a larger transaction can combine more changes of the same key.
 	commitBytes, keyedCommitBytes = 64 << 20, 256 << 20
 	// firstLockTimeout is how long a commit waits for the marker's row before it suspects that a zombie publisher holds it.
 	firstLockTimeout = 2 * time.Second
@@ -102,13 +102,14 @@ func (t *target) begin(ctx context.Context, expected publish.Found, next publish
 	return err
 }
 
-// applicationName marks the transactions of this sink id. The id itself may be longer than the 63 bytes that the server keeps.
+// applicationName returns the application_name that marks the transactions of this sink id. The id itself cannot be used, because
+// it may exceed the 63 bytes that the server keeps.
 func (t *target) applicationName() string {
 	return fmt.Sprintf("holdfast %.16x", sha256.Sum256([]byte(t.SinkID)))
 }
 
-// endZombies terminates the other transactions of this sink id. The lock timeout grows each time, because after a fork two
-// publishers are both current.
+// endZombies terminates the other transactions of this sink id. It also doubles the lock timeout, because after a fork two
+// publishers are both current and would otherwise keep terminating each other.
 func (t *target) endZombies(ctx context.Context) error {
 	t.lockTimeout = min(2*t.lockTimeout, t.Timeout/2)
 	if err := t.db.exec(ctx, "ROLLBACK"); err != nil {

@@ -89,7 +89,8 @@ func textEncoder(conv *rows.Converter, limit int) encoder {
 	}
 }
 
-// limitedEncoder is for the types whose values the server silently truncates.
+// limitedEncoder returns an encoder that rejects text longer than `limit` bytes. It is for the types whose values the server would
+// silently truncate.
 func limitedEncoder(text encoder, limit int) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		out, err := text(dst, v)

@@ -38,7 +38,8 @@ type writer struct {
 	ledger *ledger
 
 	ordering ordering
-	// hasRuns is set while changes are written in several runs, whose small statements wait in the field `unsent`.
+	// hasRuns is set while changes are written in several runs (see ordering.runs). Small statements are then queued in the field
+	// `unsent`.
 	hasRuns bool
 	unsent  pipeline
 	// backlogs holds the backlogs of the job's other sinks, as they were before the first row was written.
@@ -116,8 +117,8 @@ func (w *writer) withFormerKeys(f func(record) error) func(record) error {
 	}
 }
 
-// tryFolded writes the rows without keeping those that later ones replace, so its memory use depends only on the number of keys. It
-// cannot identify a failing row, so on a failure it undoes its work and returns false.
+// tryFolded writes the rows, discarding each row as soon as a later one replaces it, so that memory use depends only on the number
+// of keys. It cannot identify a failing row, so on a failure it undoes its work and returns false.
 func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 	failure, err := w.underSavepoint(ctx, func() error {
 		limit := w.room(foldingBytes)
@@ -225,7 +226,8 @@ func (w *writer) apply(ctx context.Context, changes []change) error {
 	return w.failedAlone(ctx, changes[0], failure)
 }
 
-// failedAlone rejects a change, unless the cause of its failure lies elsewhere.
+// failedAlone handles a change that has failed when written on its own. It rejects the change, unless something other than the
+// change's data is at fault.
 func (w *writer) failedAlone(ctx context.Context, c change, failure error) (err error) {
 	e, fromServer := errors.AsType[*pgconn.PgError](failure)
 	switch {
@@ -244,7 +246,8 @@ func (w *writer) failedAlone(ctx context.Context, c change, failure error) (err 
 	return w.reject(ctx, c.record, reasonOf(e, w.table))
 }
 
-// blameValues returns nil if the server cannot even parse the values of a change. Otherwise the failure is a problem of the sink.
+// blameValues decides whether the values of a change caused a failure. It returns nil if so, which is the case if the server cannot
+// even parse them. Otherwise it returns the failure as a problem of the sink.
 func (w *writer) blameValues(ctx context.Context, c change, failure error) error {
 	unparsed, err := w.underSavepoint(ctx, func() error { return w.run(ctx, w.groupsOf([][]cell{c.cells})[0], "TABLE given").Err })
 	if unparsed != nil || err != nil {

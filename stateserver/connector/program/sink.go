@@ -28,8 +28,8 @@ type Sink struct {
 	queues refcount.Map[*queue]
 }
 
-// NewSink returns the connector. The function `claim` runs for as long as each stream is open, and moves the sinks of that stream to
-// this node.
+// NewSink returns the connector. The connector calls `claim` for each stream from a program. `claim` moves that stream's sinks to
+// this node, and runs until the stream closes.
 func NewSink(claim func(ctx context.Context, jobName, operatorUID string)) *Sink {
 	return &Sink{claim: claim, queues: refcount.New(func(*queue) {})}
 }

@@ -13,15 +13,17 @@ import (
 )
 
 const (
-	// commitBytes limits how much output is delivered again after a crash, unless one unit is larger.
+	// commitBytes is the maximum size of one commit, unless a single unit is larger. It limits how much output is delivered again
+	// after a crash.
 	commitBytes = 1 << 20
 	// frameBits is the number of bits in a position that are reserved for the frame within a unit.
 	frameBits = 22
-	// maxReason is the maximum number of characters in a program's message.
+	// maxReason is the number of characters to which an error message from the program is truncated.
 	maxReason = 500
 )
 
-// target delivers the output of one sink id. The program keeps no marker, so the log's PUBLISHED takes its place.
+// target delivers the output of one sink id to the program. The program stores no marker, so the PUBLISHED entry in the log records
+// the progress.
 type target struct {
 	id       string
 	settings Settings

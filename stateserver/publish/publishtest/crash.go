@@ -66,8 +66,8 @@ func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 	}
 }
 
-// crashClosing is like crash, for a sink that another job has taken over and closes. Meanwhile a publisher of the original job
-// still holds a unit that was abandoned.
+// crashClosing is like crash, but the publisher belongs to a job that has taken the sink over and is closing it. Meanwhile a
+// publisher of the original job still holds an abandoned unit.
 func (r Rig) crashClosing(t *testing.T, o Order, deaf bool) {
 	l := r.Log(t, 2)
 	old := l.Assign()

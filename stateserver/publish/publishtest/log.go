@@ -108,8 +108,8 @@ func (l *Log) Damage(id uint64, f func([]byte) []byte) {
 	l.notify()
 }
 
-// Heir returns the log of another job that takes over the sink in its current state, up to the newest unit. The original log
-// continues, unaware of the new one.
+// Heir returns the log of a second job that takes over the sink, with all units completed so far. If `closes` is set, the second
+// job closes the sink when it has published them. The original log continues, unaware of the new one.
 func (l *Log) Heir(closes bool) *Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,7 +166,7 @@ func (l *Log) Assign() *Assignment {
 	return &Assignment{log: l, token: l.token, view: l.s}
 }
 
-// errRuns is returned for an attempt to close a sink of a running job.
+// errRuns is the error for trying to close a sink while its job is running.
 var errRuns = errors.New("the job is RUNNING")
 
 // End ends the job.

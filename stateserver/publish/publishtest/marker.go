@@ -207,8 +207,8 @@ func (r Rig) unstable(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// epochFirst pauses a zombie after it has read the marker, while another publisher works. Had the zombie read the marker before
-// taking its epoch, it would publish the same units again (E8).
+// epochFirst pauses a zombie publisher after it has read the marker, while another publisher commits. It checks that a publisher
+// takes its epoch before reading the marker; otherwise the zombie would publish the same units again (E8).
 func (r Rig) epochFirst(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -226,8 +226,8 @@ func (r Rig) epochFirst(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// `heirs` lets a restore take over the sinks while a fork publishes the same units. A second restore finds the sinks closed at its
-// border.
+// `heirs` lets a restored job take over the sinks while a fork of the job publishes the same units. A second restored job then
+// finds that the sinks are already closed at its Border.
 func (r Rig) heirs(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 2)

@@ -100,7 +100,7 @@ func (p *Publisher) hook(ctx context.Context, at crashpoint.Point) error {
 		return nil
 	}
 	if !p.pauses {
-		p.cancel() // for the crash point that is outside the publisher's goroutine
+		p.cancel() // needed for the one crash point that is reached outside the publisher's goroutine
 		close(p.there)
 		return errKilled
 	}

@@ -94,7 +94,8 @@ func (r Rig) codecs(t *testing.T) {
 	}
 }
 
-// `large` publishes units that span many windows and partitions and are read twice. The publisher dies in the middle of a unit.
+// `large` publishes units that are too large to buffer, so that they are read twice and sent in many pieces to many partitions. The
+// publisher dies in the middle of a unit.
 func (r Rig) large(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 7, 2)

@@ -164,7 +164,8 @@ func (p Place) closed(t *testing.T) {
 	p.expect(t, 1)
 }
 
-// markerInPack packs a unit that a dead publisher has committed but not recorded (K6).
+// markerInPack tests the case in which a publisher commits a unit and dies before recording it in the log, and the unit is then
+// packed (K6).
 func (p Place) markerInPack(t *testing.T) {
 	p.complete(t, 1)
 	p.Start(t, p.Assign(), Order{Point: crashpoint.CommitAnswered}).Reached()

@@ -29,7 +29,8 @@ const (
 	maxBodyBytes = 1 << 20
 	// objectBytes is the approximate memory size of one JSON object in a request.
 	objectBytes = 64
-	// maxJARBytes is how much of an upload is read and discarded, so that the sender can read the response.
+	// maxJARBytes is the most bytes of a refused JAR upload that are read and discarded. Reading the upload lets the sender go on
+	// to read the response.
 	maxJARBytes = 256 << 20
 )
 

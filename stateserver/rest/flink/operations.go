@@ -30,9 +30,9 @@ const (
 	disposed = "00000000000000000000000000000000"
 	// maxTriggers limits how many caller-chosen ids a node remembers.
 	maxTriggers = 1024
-	// pendingWait is how long a manually triggered checkpoint waits for the previous one.
+	// pendingWait is how long a request to trigger a checkpoint waits for a pending checkpoint to finish.
 	pendingWait = 30 * time.Second
-	// pollPause is the polling interval of a request that waits.
+	// pollPause is the interval at which a waiting request polls the job.
 	pollPause = 100 * time.Millisecond
 )
 

@@ -54,8 +54,8 @@ func (r requirement) parallelism(o *holdfastv1.Operator) (uint32, error) {
 	return uint32(upper), nil
 }
 
-// `wanted` returns the parallelism that a request gives each operator, by uid. The request may name an operator that was a vertex
-// of its own before a rescale chained it.
+// `wanted` returns the parallelism that a request gives each operator, by uid. The request may also name an operator inside a
+// chain, because that operator may have been a separate vertex before a rescale.
 func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 	operators := j.Spec.GetOperators()
 	for _, id := range slices.Sorted(maps.Keys(body)) {
@@ -102,8 +102,8 @@ func (j *job) nextStep(to map[string]uint32) (step *holdfastv1.RescaleRequest) {
 	return step
 }
 
-// setRequirements rescales a job. The Rescale RPC sets only one number, for the job or for one operator, so several calls may be
-// needed.
+// setRequirements rescales a job. The Rescale RPC sets only one parallelism, either of the job or of one operator, so several calls
+// may be needed.
 func (a *API) setRequirements(r *http.Request, j *job) (any, error) {
 	var body map[string]requirement
 	if err := readBody(r, &body); err != nil {

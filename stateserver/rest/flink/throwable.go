@@ -34,7 +34,8 @@ const (
 	scSerializable = 0x02
 )
 
-// maxJavaString keeps a string below the stream's limit of 64 KiB. A byte of UTF-8 takes at most two bytes in that stream.
+// maxJavaString is the most UTF-8 bytes of a string that are serialized. Each such byte takes at most two bytes in a Java object
+// stream, so the string stays below the stream's limit of 64 KiB.
 const maxJavaString = 16 << 10
 
 // serializedThrowable returns a serialized org.apache.flink.util.SerializedThrowable with the given class, message and trace.

@@ -74,8 +74,8 @@ func (it *Iterator) load() bool {
 	return true
 }
 
-// decode decodes one entry from the unread rest of the block. A block with the right checksum and wrong contents was not written by
-// a Writer.
+// decode decodes the next entry of the block. The block's checksum is already verified, so malformed contents mean that the file
+// was not produced by a Writer.
 func (it *Iterator) decode() bool {
 	group, n := binary.Uvarint(it.rest)
 	if n <= 0 || group > uint64(it.block.last-it.keyGroup) {

@@ -26,7 +26,7 @@ type Writer struct {
 	err    error // sticky, because a file with a gap is invalid
 
 	buf     []byte // the block that is filled
-	open    block  // describes buf: state, first, last, entries
+	open    block  // the index entry for buf; its state, first, last and entries fields are set
 	lastKey []byte // key of the previous entry, in any block
 	begun   bool   // an entry has been added
 }
@@ -131,7 +131,7 @@ func (c *Writer) flush() {
 	c.write(c.buf)
 	c.open.entries = 0
 	if cap(c.buf) > 4*blockSize {
-		c.buf = make([]byte, 0, blockSize) // after one entry that was larger than a block
+		c.buf = make([]byte, 0, blockSize) // shrink the buffer after an entry that was larger than a block
 	}
 	c.buf = c.buf[:0]
 }

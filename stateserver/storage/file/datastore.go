@@ -212,7 +212,7 @@ func (d *dataStore) Stage(_ context.Context, name string) (storage.Stager, error
 }
 
 func (d *dataStore) Reveal(_ context.Context, f storage.StagedFile) error {
-	_, err := d.root.Stat(d.stagedPath(f.Name)) // otherwise a late call would recreate a directory
+	_, err := d.root.Stat(d.stagedPath(f.Name)) // check first, or a late call would recreate a deleted directory
 	if err == nil {
 		err = d.place(f.Name, f.Name, d.root.Rename)
 	} else if errors.Is(err, fs.ErrNotExist) { // whoever renamed the file may have died before syncing

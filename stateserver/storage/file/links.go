@@ -9,12 +9,13 @@ import (
 
 var errLinkLeaves = fmt.Errorf("%w: a symbolic link leads out of the allowed root, or to a name that begins with a dot", fs.ErrPermission)
 
-// withoutLinks resolves the symbolic links in the existing part of `name`, and returns the result relative to the root. os.Root
-// would refuse every absolute link, and would follow a relative one into a private directory. Kubernetes links the files of a
-// volume through directories that begin with two dots.
+// withoutLinks resolves the symbolic links in the existing part of `name`, and returns the result relative to the root. It refuses
+// a link that leaves the root or leads into a hidden directory. Directories that begin with two dots are allowed, because
+// Kubernetes links the files of a volume through them. os.Root cannot do this job: it refuses every absolute link, and follows
+// relative links into hidden directories.
 func withoutLinks(realRoot, name string) (string, error) {
 	target, err := filepath.EvalSymlinks(filepath.Join(realRoot, name))
-	if err != nil && name != "." { // using the name will report the error
+	if err != nil && name != "." { // an unresolvable name is kept; opening it later reports the error
 		dir, err := withoutLinks(realRoot, filepath.Dir(name))
 		return filepath.Join(dir, filepath.Base(name)), err
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// A `mount` is a directory identified by the path of its root. An open handle refers to the directory that the path named when the
-// handle was opened. If a file system was mounted over that path since, or a server was replaced, files would be written where
-// nobody finds them. Each call therefore compares the handle with the path, and reopens the root if they differ.
+// A `mount` is a storage that notices when its root path starts to refer to another directory. That happens if a file system is
+// mounted over the path, or a file server is replaced. An open handle would still refer to the old directory, so files would be
+// written where nobody finds them. Each call therefore compares the handle with the path, and reopens the root if they differ.
 type mount struct {
 	scheme    Scheme
 	root, dir storage.Location
@@ -26,8 +26,8 @@ type mount struct {
 	is    fs.FileInfo // identity of the root directory that `files` has open
 }
 
-// mountPoints holds the root paths that any storage of this process has seen as mount points. An empty directory at such a path is
-// not accepted as a root.
+// mountPoints holds the root paths that any storage of this process has seen as mount points. If such a path is later found
+// unmounted, the path is not accepted as a root.
 var mountPoints sync.Map
 
 // `now` returns the directory that the path currently refers to.
@@ -106,7 +106,7 @@ func (m *mount) Create(ctx context.Context, name string) (storage.Writer, error)
 	return &mountWriter{Writer: w, m: m, f: f, name: name}, nil
 }
 
-// mountWriter refuses to commit a file into a directory that is no longer visible.
+// mountWriter is a writer that refuses to commit if the root path no longer refers to the directory in which the file was created.
 type mountWriter struct {
 	storage.Writer
 	m    *mount

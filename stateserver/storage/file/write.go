@@ -80,7 +80,7 @@ const sharedByGroup = fs.ModeSetgid | 0o020
 func (f *files) makeMissing(dir string) error {
 	_, err := f.root.Stat(dir)
 	if dir == "." || !errors.Is(err, fs.ErrNotExist) {
-		return f.root.MkdirAll(dir, 0o750) // reports what is in the way
+		return f.root.MkdirAll(dir, 0o750) // MkdirAll reports which file blocks the path
 	}
 	if err := f.makeMissing(path.Dir(dir)); err != nil {
 		return err
@@ -146,7 +146,8 @@ func (w *writer) Commit() error {
 	if err == nil && !w.f.noFsync {
 		err = w.file.Sync()
 	}
-	// Some file systems report a full disk only at close. The disk may also have stalled until someone else wrote the file.
+	// Some file systems report a full disk only at close. Check the context too: the disk may have stalled for so long that another
+	// writer has written the file.
 	err = errors.Join(err, w.file.Close(), w.ctx.Err())
 	if err == nil {
 		err = w.f.root.Rename(w.temp, w.dest)

@@ -13,7 +13,8 @@ const (
 	dataNodeTimeout = 60 * time.Second
 
 	dialTimeout = 10 * time.Second
-	// nextTimeout replaces dialTimeout if there is another name node to try.
+	// nextTimeout is the timeout for connecting to a name node if several are configured. It is shorter than dialTimeout, so that
+	// the client soon tries the next one.
 	nextTimeout = 2 * time.Second
 )
 
@@ -27,8 +28,8 @@ func dial(connect, timeout time.Duration) func(ctx context.Context, network, add
 	}
 }
 
-// `conn` sets a deadline on each read and write, and closes after an error. Otherwise the HDFS client would reuse a connection with
-// an unread response, and mistake that for the response to its next call.
+// `conn` is a connection that sets a deadline on each read and write, and closes itself after an error. If it stayed open, the HDFS
+// client would reuse it, and mistake a late response for the response to the next call.
 type conn struct {
 	net.Conn
 	timeout time.Duration

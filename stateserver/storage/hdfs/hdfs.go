@@ -120,8 +120,8 @@ type tree struct {
 	blockSize   int64 // of files, in bytes
 }
 
-// prepare fills the client's caches before the client is shared, because the client does not lock its caches. The encryption cache
-// cannot be filled here.
+// prepare fills the client's caches before the client is shared, because the client does not lock its caches. It refuses a cluster
+// that requires protected data transfer, because the cache for that mode cannot be filled here.
 func (t *tree) prepare(options hdfs.ClientOptions, conf hadoopconf.HadoopConf) error {
 	defaults, err := t.client.ServerDefaults()
 	if err != nil {

@@ -70,7 +70,7 @@ func (w *writer) Commit() error {
 	w.done = true
 	err := w.ctx.Err()
 	if err == nil {
-		err = errors.Join(w.close(), w.ctx.Err()) // someone else may have written the file during the close
+		err = errors.Join(w.close(), w.ctx.Err()) // if the context ended during the close, another writer may have written the file
 	}
 	if err == nil {
 		err = w.t.client.Rename(w.temp, w.dest)
@@ -81,7 +81,8 @@ func (w *writer) Commit() error {
 	return w.t.wrap("commit", w.name, err)
 }
 
-// close retries until all blocks are reported to the name node. Until then the file is complete but open.
+// close closes the file, and retries until the data nodes have reported all blocks to the name node. Until then the file is fully
+// written but still open.
 func (w *writer) close() error {
 	limit := time.Now().Add(replicatingLimit)
 	pause := backoff.New(replicatingFirst, replicatingMost)

@@ -16,8 +16,8 @@ var ErrNewer = errors.New("newer format")
 // maxKeyGroups is the maximum number of key groups of an operator.
 const maxKeyGroups = 32768
 
-// Check refuses impossible metadata: an unknown kind, a repeated operator, invalid or overlapping key groups, a gap in the output, or a path
-// that leads out of the directory or to another snapshot's files.
+// Check returns an error for an invalid manifest: an unknown kind, a repeated operator, invalid or overlapping key groups, a gap in
+// the output, or a path that leads out of the directory or to another snapshot's files.
 func Check(m *holdfastv1.CheckpointMetadata) error {
 	switch m.GetKind() {
 	case holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT, holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT:
@@ -118,8 +118,8 @@ func filesOf(s *holdfastv1.SubtaskSnapshot) (files []*holdfastv1.SnapshotFile) {
 	return files
 }
 
-// checkPlace verifies that a file is where the layout puts it, so that the file is deleted only together with the snapshot that
-// owns it.
+// checkPlace verifies that a file is in the directory that the layout prescribes. This ensures that the file is deleted only
+// together with the snapshot that owns it.
 func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) error {
 	if m.GetKind() == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {
 		switch {
@@ -143,7 +143,8 @@ func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) erro
 	return nil
 }
 
-// Files returns each file that a manifest lists. A file appears only once, with the first place in the manifest that refers to it.
+// Files returns each file that a manifest lists. A file that the manifest refers to several times is returned once, with the
+// details of the first reference.
 func Files(m *holdfastv1.CheckpointMetadata) []File {
 	var files []File
 	seen := map[string]bool{}

@@ -21,7 +21,8 @@ const (
 	credentialsTimeout = 5 * time.Second
 	// renewAgain is the delay before a failed renewal is retried while the old credentials are valid.
 	renewAgain = 30 * time.Second
-	// lookAgain is how long requests stay unsigned before all sources are tried again.
+	// lookAgain is the delay before all credential sources are tried again after none had credentials. Requests are unsigned during
+	// the delay.
 	lookAgain = 5 * time.Second
 )
 
@@ -51,8 +52,8 @@ func (c Config) sources() []source {
 	}
 }
 
-// roleVariables are the variables that Amazon's platforms set for a process with a role. If none is set, a silent metadata service
-// is assumed not to exist.
+// roleVariables lists the environment variables that Amazon's platforms set for a process that has a role. If none is set and the
+// metadata service does not respond, the service is assumed not to exist.
 var roleVariables = []string{"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"}
 
 // metadataProxy returns the environment's proxy, except for metadata services, which are never behind a proxy.
@@ -63,9 +64,9 @@ func metadataProxy(r *http.Request) (*url.URL, error) {
 	return http.ProxyFromEnvironment(r)
 }
 
-// `keys` implements credentials.Provider. It sticks to the first source that has credentials. If a renewal fails, the old
-// credentials are used until they expire. Role credentials are renewed long before they expire, so one lost response does not fail
-// requests.
+// `keys` implements credentials.Provider. Once a source has supplied credentials, only that source is used. If a renewal fails, the
+// old credentials are used until they expire. Role credentials are renewed long before they expire, so one lost response does not
+// fail requests.
 type keys struct {
 	sources []source
 	now     func() time.Time

@@ -12,9 +12,9 @@ import (
 // maxRedirectBody limits how much of a redirect's body is read. The body is an error message of a few lines.
 const maxRedirectBody = 64 << 10
 
-// `redirects` is a transport that delays a response that redirects an upload until the connection has released the upload's body.
-// The HTTP client closes the body as soon as it sees such a response, while the connection may still be reading it. The S3 client's
-// bodies sign the data as it is read, and are not safe against that race.
+// `redirects` is a transport that avoids a race when an upload is redirected. The HTTP client closes the request body as soon as it
+// sees a redirect, while the connection may still be reading that body. The S3 client's bodies sign data as it is read, and are not
+// safe for such concurrent use. The transport therefore withholds the redirect until the connection has released the body.
 type redirects struct {
 	base http.RoundTripper
 }

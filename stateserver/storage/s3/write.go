@@ -21,7 +21,8 @@ const (
 	// singlePut is the largest file that is sent in one request. Larger ones use multipart uploads.
 	singlePut = 10 << 20
 
-	// A file that outgrows smallFile moves into a buffer from the `buffers` pool.
+	// smallFile is the threshold for pooled buffers: once a file exceeds this size, its bytes move into a buffer from the `buffers`
+	// pool.
 	smallFile = 1 << 20
 
 	// partSize is the size of a part. With the 10,000 parts that S3 allows, the largest file is 156 GiB.

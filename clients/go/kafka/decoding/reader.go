@@ -14,10 +14,11 @@ import (
 )
 
 const (
-	// decodedBytes is the size of decoded rows at which a batch ends early, because rows can be far larger than their messages. If
-	// memory is short, a batch may end at leastDecodedBytes.
+	// decodedBytes is the total size of decoded rows at which a batch ends early. The limit is needed because rows can be far
+	// larger than their messages. If memory is short, the limit shrinks, but not below leastDecodedBytes.
 	decodedBytes, leastDecodedBytes = 4 << 20, 64 << 10
-	// copies is the approximate number of copies that a node makes of a batch.
+	// `copies` is the approximate number of copies that a node makes of a batch. The reader multiplies a batch's size by this
+	// factor when it reserves memory.
 	copies = 3
 )
 
@@ -34,7 +35,8 @@ type reader struct {
 	decoder *messageformat.Decoder
 	splits  []source.Split
 	log     *slog.Logger
-	// `memory` is nil outside a node. `large` is set if the last Kafka poll contained a large message or row.
+	// `memory` is the reader's share of the node's memory budget, or nil outside a node. `large` is set if the last Kafka poll
+	// contained a large message or row.
 	memory *budget.Buffer
 	large  bool
 
@@ -99,7 +101,7 @@ func (r *reader) shrink() {
 	}
 }
 
-// decodeNext decodes the next record and adds it to the batch. On an error, the record is not moved.
+// decodeNext decodes the next record and adds it to the batch. After an error, the same record is still the next one to decode.
 func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	split := r.polled.Split(r.done)
 	record := r.polled.Record(r.done, &r.splits[split])
@@ -119,7 +121,7 @@ func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	}
 	switch keep, err := r.decoder.Decode(ctx, &m); {
 	case keep:
-		// A sink that copies the headers must not name the schema of the message that was decoded.
+		// Drop the headers that identify the message's schema. They would be wrong in the output of a sink that copies headers.
 		e.Headers = slices.DeleteFunc(e.Headers, func(h source.Header) bool { return r.decoder.Consumes(h.Key) })
 		e.Key, e.Value, e.TimestampMillis = m.Key, m.Value, m.TimestampMillis
 		b.Append(e)

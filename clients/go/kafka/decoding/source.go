@@ -1,8 +1,8 @@
 // Package decoding reads a Kafka topic in a format, and decodes its records in the program.
 //
-// [kafka.Source.WithFormat] gives the same rows, but leaves the work to the nodes. With this package, the records do not pass
-// through the nodes, which need no access to the topic or the Schema Registry. The price is that the program links the libraries of
-// all formats.
+// [kafka.Source.WithFormat] gives the same rows, but leaves the work to the nodes. With this package, the records bypass the nodes,
+// so the nodes need no access to the topic or the Schema Registry. The drawback is that the program links the libraries of all
+// formats.
 package decoding
 
 import (

@@ -161,8 +161,8 @@ func (r *reader) append(b *source.Batch, m *kafka.Message) error {
 	return r.advance(i, source.Position{NextOffset: entry.Offset + 1, LeaderEpoch: entry.LeaderEpoch})
 }
 
-// advance moves a split's position. A split ends once all records before its stop offset have arrived. That may become clear only
-// from a later record, because the last offsets before the stop may have no records.
+// advance moves a split's position. A split ends once all records before its stop offset have arrived. The last offsets before the
+// stop offset may hold no records, so the reader may detect the end only when a later record arrives.
 func (r *reader) advance(i int, to source.Position) error {
 	sp := r.splits[i]
 	switch {

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// fullBytes is the amount of output waiting for librdkafka at which a writer is full.
+	// fullBytes is the number of bytes queued for librdkafka at which a writer reports that it is full.
 	fullBytes = 1 << 20
-	// refusedFor is how long a login may be rejected before the failure is final. When secrets are rotated, the brokers learn of
-	// the change at different times.
+	// refusedFor is how long the writer tolerates a rejected login before it fails the attempt. When secrets are rotated, the
+	// brokers learn of the change at different times.
 	refusedFor = 10 * time.Second
-	// queueRetry is the pause after librdkafka's own queue was full.
+	// queueRetry is how long to wait before retrying when librdkafka's own queue is full.
 	queueRetry = 5 * time.Millisecond
 )
 

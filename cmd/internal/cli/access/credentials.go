@@ -40,7 +40,8 @@ within a second. Every node needs the same file, so copy it to the other machine
 	return cmd
 }
 
-// doTokens is like Do, for a command that works on the token file.
+// doTokens is like Do, but also passes f the path of the token file. The path is `*given` or, if that is empty, the file that
+// `holdfast init` created.
 func (a *Commands) doTokens(given *string, f func(file string, args []string) error) func(*cobra.Command, []string) error {
 	return a.Do(func(_ context.Context, args []string) error {
 		if *given != "" {
@@ -277,8 +278,8 @@ func mayWriteCertificate(out, dir string, replace bool) error {
 // InitDir is the directory that `holdfast init` uses if --dir is not given.
 const InitDir = "holdfast-cluster"
 
-// initialized returns the TLS directory that `holdfast init` has created. It looks in dir, or else in the current local cluster, or
-// else in InitDir.
+// initialized returns the TLS directory that `holdfast init` created. It looks in `dir` if one is given, otherwise in the current
+// local cluster, and otherwise in InitDir.
 func initialized(dir string) (string, error) {
 	tried := []string{dir}
 	if dir == "" {

@@ -103,7 +103,7 @@ func grantTable(grants []*holdfastv1.Grant) render.Table {
 	return t
 }
 
-// maxRuleTries is how many times a change is retried when others change the rules concurrently.
+// maxRuleTries is the maximum number of tries to change the rules while other users are changing them concurrently.
 const maxRuleTries = 20
 
 // ChangeRules reads the access rules, applies a change, stores the result, and returns the differences.
@@ -149,7 +149,8 @@ func changed(r *holdfastv1.Rules, change func(*holdfastv1.Rules) error) (*holdfa
 	return r, nil
 }
 
-// doRules returns the body of a command that changes the rules.
+// doRules sets up cmd as a command that changes the access rules, and adds the --force flag. `plan` converts the command's
+// arguments to the change.
 func (a *Commands) doRules(cmd *cobra.Command, plan func(args []string) (change func(*holdfastv1.Rules) error, err error)) {
 	var force bool
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if you lose the role administer, or no rule is left")

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
-// servingLimit is how long nodes may take to find a leader after their start.
+// servingLimit is how long to wait for newly started nodes to find a leader.
 const servingLimit = 60 * time.Second
 
 // Cluster returns `holdfast cluster`.
@@ -162,7 +162,8 @@ func (a *Commands) launch(c *nodes.Cluster, roots []string, names ...string) (st
 	return started, added, err
 }
 
-// waitServing waits until the nodes serve requests. If they fail to, the newly allowed roots in `added` are not kept.
+// waitServing waits until the nodes serve requests. If the wait fails, it removes the storage roots in `added` from the cluster's
+// allowed roots.
 func (a *Commands) waitServing(ctx context.Context, c *nodes.Cluster, added []string, names ...string) error {
 	progress := render.StartProgress(a.Stderr, "waiting until the nodes serve")
 	err := c.WaitServing(ctx, servingLimit, names...)

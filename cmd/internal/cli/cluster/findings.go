@@ -27,11 +27,11 @@ const (
 	levelNote    = "note"
 )
 
-// farBehind is how many entries a node may lag before that is reported. It exceeds what a busy cluster commits between two status
-// calls.
+// farBehind is the number of log entries by which a node may lag before it is reported as a problem. The number exceeds what a busy
+// cluster commits between two status calls.
 const farBehind = 20_000
 
-// agentSilence is how long an agent may be silent before that is reported.
+// agentSilence is how long an agent may be silent before it is reported as a problem.
 const agentSilence = 15 * time.Second
 
 // diagnose derives the problems of a cluster from its nodes' answers. `answers` holds each member's view of the cluster, or nil for

@@ -96,7 +96,8 @@ func (a *Commands) initLocal(ctx context.Context, dir, admin string, count int) 
 	if err := a.startCluster(ctx, startFlags{dir: dir, tlsDir: tls, count: count}); err != nil {
 		return err
 	}
-	// Also store it as a rule, so that it is in backups and applies to nodes that are started by hand.
+	// Also store the administrators' role as an access rule, so that backups include it and it applies to nodes that are started by
+	// hand.
 	if _, err := a.OpenLocal(dir); err != nil {
 		return err
 	}

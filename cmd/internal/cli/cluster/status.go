@@ -61,8 +61,8 @@ works but has a problem, and 4 if it does not work.`,
 	return cmd
 }
 
-// showLocalStatus shows the status of a local cluster. Like statusByAddress, it fails if no node answers, unless the user named the
-// directory.
+// showLocalStatus shows the status of a local cluster. Like statusByAddress, it fails if no node answers, unless `watch` or `named`
+// is set. `named` means that the user specified the cluster's directory.
 func (a *Commands) showLocalStatus(ctx context.Context, watch, check, named bool, c *nodes.Cluster) error {
 	client, err := c.ClientTLS().Open()
 	if err != nil {
@@ -237,8 +237,8 @@ func lookAt(ctx context.Context, members []memberView, client *grpctls.Client) s
 	return v
 }
 
-// agents returns the agents that a node knows of. They are not asked directly, because their client addresses are meant for their
-// own machines.
+// agents returns the agents listed in a node's view of the cluster. The agents are not asked directly, because an agent's client
+// address is meant only for programs on the same machine.
 func agents(view *holdfastv1.ClusterServiceDescribeResponse) (out []memberView) {
 	for _, m := range view.GetMembers() {
 		if !m.GetAgent() {

@@ -146,7 +146,7 @@ func (a *App) Do(f action) func(*cobra.Command, []string) error {
 func (a *App) DoJob(f action) func(*cobra.Command, []string) error {
 	return a.Do(func(ctx context.Context, args []string) error {
 		if len(args) == 0 {
-			return f(ctx, args) // a directory takes the place of the job
+			return f(ctx, args) // the argument is a snapshot directory, not a job
 		}
 		return a.ForJob(ctx, args[0], func(job string) error { return f(ctx, append([]string{job}, args[1:]...)) })
 	})

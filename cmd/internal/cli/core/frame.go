@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
-// defaultPatience is long enough for an election and a slow disk.
+// defaultPatience is the default of --timeout, which says how long a call is retried. It is long enough for an election and a slow
+// disk.
 const defaultPatience = 15 * time.Second
 
 // Frame adds the global flags, the help templates and the handling of usage errors to a program's root command.

@@ -63,8 +63,8 @@ func StartDir() (string, error) {
 	return filepath.Join(dir, "local"), nil
 }
 
-// MakeCurrent makes a local cluster the default for commands and programs. It replaces a current context, because the latest
-// choice wins.
+// MakeCurrent makes a local cluster the default for commands and programs. If a context is current, MakeCurrent deselects it,
+// because the user's latest choice wins.
 func (a *App) MakeCurrent(c *nodes.Cluster) error {
 	if err := localOf(c).Save(); err != nil {
 		return err
@@ -91,7 +91,7 @@ func isCurrent(c *nodes.Cluster) bool {
 	return err == nil && l != nil && l.Dir == c.Dir()
 }
 
-// RefreshCurrent writes the addresses of the current cluster after its nodes changed.
+// RefreshCurrent updates the stored addresses of the current cluster after its set of nodes has changed.
 func RefreshCurrent(c *nodes.Cluster) error {
 	if !isCurrent(c) {
 		return nil
@@ -99,7 +99,8 @@ func RefreshCurrent(c *nodes.Cluster) error {
 	return localOf(c).Save()
 }
 
-// LeaveCurrent forgets a stopped cluster, and makes the previous context current again.
+// LeaveCurrent stops using a stopped local cluster as the default. The context that was current before that cluster becomes current
+// again.
 func (a *App) LeaveCurrent(c *nodes.Cluster) error {
 	if isCurrent(c) {
 		if err := contexts.RemoveLocal(); err != nil {
@@ -155,7 +156,7 @@ func AllowData(c *nodes.Cluster, given ...string) error {
 			return err
 		}
 		urls := []string{url}
-		if path, local := strings.CutPrefix(url, "file://"); local { // languages differ in whether their working directory has links resolved
+		if path, local := strings.CutPrefix(url, "file://"); local { // some languages resolve symbolic links in their working directory, and others do not
 			if resolved, err := filepath.EvalSymlinks(path); err == nil {
 				urls = append(urls, "file://"+resolved)
 			}

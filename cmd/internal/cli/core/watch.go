@@ -31,7 +31,7 @@ func WatchFlag(cmd *cobra.Command, on *bool) {
 type Screen struct {
 	View  any
 	Table func(io.Writer) error
-	// Last ends the watch, because nothing will change any more.
+	// Last is set on the final screen of a watch, when nothing will change any more.
 	Last bool
 }
 
@@ -133,7 +133,7 @@ func (w *watcher) draw(text []byte, first bool) {
 	fmt.Fprintf(w.app.Stdout, "%s\x1b[H%s\x1b[K\n\x1b[K\n%s\x1b[J", clear, head, shown)
 }
 
-// trouble reports once that no node answers. The watch continues.
+// trouble tells the user that no node answers, without repeating the same message. The watch continues.
 func (w *watcher) trouble(e *exit.Error) {
 	if w.silent == e.Error() {
 		return

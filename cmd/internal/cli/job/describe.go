@@ -188,7 +188,7 @@ func descriptionTables(v descriptionView) []render.Table {
 			sizes.Add(name, z.Name, z.Entries, bytesize.Format(z.Bytes), z.limit())
 		}
 		for _, p := range s.Positions {
-			if readsFiles[s.OperatorUID] && p.NextOffset == 0 { // a file source has a fixed number of splits, however few its files
+			if readsFiles[s.OperatorUID] && p.NextOffset == 0 { // a file source has a fixed number of splits, so some may be unused
 				continue
 			}
 			positions.Add(name, fmt.Sprintf("%s/%d", p.Topic, p.Partition), p.NextOffset, dashNil(p.HighWatermark), dashNil(p.Lag))
@@ -219,8 +219,8 @@ func (v descriptionView) failures() (failed, lost []exceptionView) {
 	return failed, lost
 }
 
-// attempt returns the 1-based number of a subtask's attempt. The log identifies attempts by index, and the exceptions hold the
-// indexes of earlier ones. If older exceptions have been dropped, the number is a lower bound.
+// attempt returns the 1-based number of the subtask's attempt that has the given log index. It counts the earlier attempts that
+// appear in the job's exceptions. If older exceptions have been dropped, the number is a lower bound.
 func (v descriptionView) attempt(uid string, subtask uint32, index uint64) string {
 	if index == 0 {
 		return "-"

@@ -112,8 +112,8 @@ type descriptionView struct {
 	Owner string       `json:"owner,omitempty"`
 	Usage []view.Usage `json:"usage,omitempty"`
 
-	// These fields appear only in the table output. They hold whether the job is waiting for a process, the number of restarts that
-	// did not follow a stop, and the number of records per second.
+	// These fields appear only in the table output. `waits` is set if the job is waiting for a process. `restarts` counts the
+	// restarts that did not follow a stop. `rate` is the number of records per second.
 	waits    bool
 	restarts uint64
 	rate     string

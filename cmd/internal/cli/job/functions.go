@@ -13,7 +13,8 @@ import (
 // shownMs is the minimum time that a function must take to be listed, in milliseconds per second.
 const shownMs = 10
 
-// writeSlowest names the function that takes most of a subtask's time, or else the chain that others wait for.
+// writeSlowest prints the function that takes most of a subtask's time. If there is none, it prints the chain that the other chains
+// wait for.
 func (a *Commands) writeSlowest(w io.Writer, v descriptionView) {
 	if f := v.SlowFunction; f != nil {
 		a.WriteField(w, "slowest", "%s: subtask %d spends %s of its time in this function", view.Printable(f.Name), f.Subtask, shareText(&f.MsPerSecond))

@@ -51,7 +51,7 @@ func viewGenerations(list []*holdfastv1.Generation) (out []generationView) {
 	return out
 }
 
-// generationTable returns a table of the job's generations, for a job that has a history.
+// generationTable returns a table of the job's generations. The table has no rows if there is only one generation.
 func generationTable(list []generationView) render.Table {
 	t := render.Table{Header: []string{"GENERATION", "STATUS", "RELEASE", "BEGAN", "FROM", "WITHOUT OUTPUT", "WHAT"}, Spare: []string{"RELEASE"}}
 	if len(list) < 2 {
@@ -119,8 +119,8 @@ version has emitted since then appears again.`,
 	return cmd
 }
 
-// checkRollback refuses a rollback that would start with empty states, because the current version has dropped states of the
-// earlier one.
+// checkRollback refuses a rollback if the earlier version needs states that the current version has dropped, because those states
+// would start empty.
 func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.RollbackRequest) error {
 	if r.GetFromTakeOver() {
 		return nil
@@ -142,7 +142,7 @@ func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.Rollba
 		if err != nil {
 			return err
 		}
-		traits.Drop(was.GetSpec()) // a generation from before an upgrade of the cluster has none
+		traits.Drop(was.GetSpec()) // a generation that predates a cluster upgrade has no traits
 		traits.Drop(now.GetSpec())
 		if to == 0 && g.GetRelease() == release && proto.Equal(was.GetSpec(), now.GetSpec()) {
 			continue // another version is meant

@@ -115,7 +115,8 @@ func (a *Commands) lookAtJobs(ctx context.Context, c *connect.Cluster, f listFla
 	return core.Screen{View: map[string]any{"jobs": views}, Table: func(w io.Writer) error { return a.writeJobs(w, list, f) }}, nil
 }
 
-// lookCloser fetches the description of a job that may have no process, or whose restarts may only follow stops.
+// lookCloser fetches the job's description to fill in what the summary lacks: whether the job is waiting for a process, why it is
+// suspended, and how many restarts followed a failure. It skips ended jobs, and running jobs that never restarted.
 func (j *listedJob) lookCloser(ctx context.Context, c *connect.Cluster) {
 	if j.ended || j.Status == "RUNNING" && j.Restarts == 0 {
 		return

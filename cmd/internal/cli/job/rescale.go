@@ -18,8 +18,8 @@ import (
 const (
 	// rescalePoll is the polling interval while a job is being rescaled.
 	rescalePoll = 100 * time.Millisecond
-	// rescaleWait exceeds the time for which a job waits for its final checkpoint. joinWait is how long its processes may take to
-	// rejoin.
+	// rescaleWait is how long to wait for a rescaled job to run again. It exceeds the time that the job waits for its final
+	// checkpoint. joinWait is how long to wait for the job's processes to rejoin.
 	rescaleWait, joinWait = time.Minute, 10 * time.Second
 )
 

@@ -58,8 +58,8 @@ on the state backend. --dispose PATH deletes its files.`,
 	return cmd
 }
 
-// savepointDirectory returns the directory for a savepoint: the given one, "" for the job's default, or a local cluster's own
-// directory.
+// savepointDirectory returns the directory for a savepoint. If `given` is empty, it returns "", which selects the job's default. A
+// job on a local cluster that has no default gets the cluster's savepoint directory.
 func savepointDirectory(ctx context.Context, c *connect.Cluster, t core.Target, job, given string) (string, error) {
 	l := t.LocalCluster()
 	if given != "" || l == nil {
@@ -156,7 +156,7 @@ func (a *Commands) noteAge(v *savepointView, c *holdfastv1.Checkpoint) {
 // beginSavepoint is like jobs.Begin, but also takes the savepoint directory.
 type beginSavepoint func(ctx context.Context, s holdfastv1.JobServiceClient, requestID, dir string) (jobs.Begun, error)
 
-// operate waits for a savepoint, and shows its progress.
+// operate starts a savepoint by calling `begin`, and shows progress until the savepoint is done.
 func (a *Commands) operate(ctx context.Context, job, dir, what string, begin beginSavepoint) (done *holdfastv1.Checkpoint, err error) {
 	c, t, err := a.Open()
 	if err != nil {

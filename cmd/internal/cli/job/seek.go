@@ -154,8 +154,8 @@ func sourceOf(d *holdfastv1.JobDescription, uid *string) (*holdfastv1.SourceSpec
 	return nil, exit.Errorf(exit.Usage, "name one of the sources of the job with --source: %s", strings.Join(uids, ", "))
 }
 
-// firstMs is the smallest number that is accepted as a time in milliseconds (a day in 1973). Smaller numbers are offsets or
-// seconds, and as times they would select the first record.
+// firstMs is the smallest number that is accepted as a time in milliseconds (a day in 1973). A smaller number is probably an offset
+// or a time in seconds. Read as milliseconds, it would select the first record.
 const firstMs = 100_000_000_000
 
 // seekTarget reads --to.

@@ -43,7 +43,7 @@ func viewTotals(totals []*holdfastv1.OperatorTotals) (out []totalsView) {
 	return out
 }
 
-// writeDropped says how many records the job has dropped, where and why, and what else its operators have noticed.
+// writeDropped prints how many records the job has dropped, at which operators and why. It also prints the operators' notices.
 func (a *Commands) writeDropped(w io.Writer, v descriptionView) {
 	var places []string
 	for _, t := range v.Totals {

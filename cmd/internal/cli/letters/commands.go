@@ -103,7 +103,7 @@ func readProperties(path string) (map[string]string, error) {
 	return properties, nil
 }
 
-// tally counts dead letters by status. It also counts the letters that stay behind, by reason.
+// tally counts dead letters by status. It also counts, by reason, the letters that cannot be replayed.
 type tally struct {
 	statuses map[deadletters.Status]int
 	reasons  map[string]int
@@ -118,7 +118,7 @@ func (t tally) add(l deadletters.Letter) {
 	}
 }
 
-// write prints the counts. The parameter `ready` says what has become of the letters that were ready.
+// write prints the counts. `ready` is the label for the count of letters that were ready for replay.
 func (t tally) write(w io.Writer, ready string) error {
 	text := fmt.Sprintf("%d %s, %d replayed earlier\n", t.statuses[deadletters.Ready], ready, t.statuses[deadletters.Replayed])
 	for _, reason := range slices.Sorted(maps.Keys(t.reasons)) {

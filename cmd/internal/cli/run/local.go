@@ -26,9 +26,9 @@ import (
 )
 
 const (
-	// localRoot begins with a dot, which keeps the files of private nodes out of the reach of jobs.
+	// localRoot is the directory that holds private nodes. Its name begins with a dot, so that jobs cannot access the files in it.
 	localRoot = ".holdfast"
-	// startLimit is how long a private node may take to serve.
+	// startLimit is how long to wait for a private node to start serving.
 	startLimit = time.Minute
 	// nodeRestarts is the maximum number of times that a run restarts its private node.
 	nodeRestarts = 3
@@ -61,7 +61,7 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 	if err != nil {
 		return err
 	}
-	f.release.fresh = false // the state is gone, and a process that restarts must not drop the new one
+	f.release.fresh = false // the old state is gone, and a restarted process must not drop the new state
 	base.Env = localDefaults(c)
 	if a.Format != render.FormatJSON {
 		base.Stdout, base.Stderr = a.Stdout, a.Stderr

@@ -129,7 +129,8 @@ func (a *Commands) runsOf(ctx context.Context, job string) (func(supervise.Run) 
 	}, nil
 }
 
-// processesOf returns all processes of the given runs, or only the newest process in each position of the newest run.
+// processesOf returns the processes of the given runs. Unless `all` is set, it returns only the newest process in each slot of the
+// newest run.
 func processesOf(runs []supervise.Run, all bool) (out []processView) {
 	if !all {
 		runs = runs[max(0, len(runs)-1):]

@@ -24,14 +24,14 @@ import (
 const (
 	// jobPoll is the polling interval for the job's status.
 	jobPoll = 500 * time.Millisecond
-	// leaveLimit is how long processes may take to exit by themselves after their state hosts have told them that the job has
-	// ended.
+	// leaveLimit is how long to wait for the processes to exit by themselves once their job has ended. Their state hosts notify
+	// them of the end.
 	leaveLimit = 5 * time.Second
 	// overLimit is the timeout for checking the job before a restart. lookLimit is the timeout for checking it before a process's
 	// exit is printed.
 	overLimit = 2 * time.Second
 	lookLimit = 500 * time.Millisecond
-	// `hopeless` is the number of consecutive failures that end a run that has no job.
+	// `hopeless` is the number of consecutive process failures after which a run gives up, if the run has no job yet.
 	hopeless = 5
 	// refusedCode is the exit code of a program that can never run as it is, because the cluster or its own client refuses the job.
 	// It is EX_CONFIG of sysexits.h.
@@ -72,7 +72,7 @@ type runner struct {
 	journal *supervise.Journal
 }
 
-// lookBefore records the jobs that already exist. It also detects early that no node answers.
+// lookBefore records the jobs that exist before the run starts. It also lets the run fail early if no node answers.
 func (r *runner) lookBefore(ctx context.Context) error {
 	progress := render.StartProgress(r.app.Stderr, "looking for the cluster")
 	defer progress.Stop()
@@ -184,28 +184,29 @@ func (r *runner) look(ctx context.Context) bool {
 	return r.ended
 }
 
-// stillWriting reports whether a finished job has unpublished output for which its program must keep running. That applies to all
-// sinks except Kafka's.
+// stillWriting reports whether a finished job has unpublished output that only its running program can publish. This is possible
+// for every kind of sink except Kafka.
 func stillWriting(job *holdfastv1.JobDescription) bool {
 	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED &&
 		slices.ContainsFunc(view.SinksOf(job.GetSinks()), func(s view.Sink) bool { return s.Units > 0 && s.Gathered() })
 }
 
-// superseded reports whether the description is of a replaced generation, while the job itself continues.
+// superseded reports whether the description belongs to a generation that another generation of the job has replaced.
 func superseded(job *holdfastv1.JobDescription) bool {
 	return jobs.Ended(job.GetSummary().GetStatus()) && job.GetReason().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
 }
 
-// jobHasEnded checks the job's status before the exit of a process is interpreted.
+// jobHasEnded fetches the job's status and reports whether the job has ended. The meaning of a process's exit depends on the
+// answer.
 func (r *runner) jobHasEnded() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
 	defer cancel()
 	return r.look(ctx)
 }
 
-// `over` tells the supervisor whether an exited process is still needed. A process is needed as long as the job continues, even if
-// the process exited cleanly after being asked to stop. Without a job, a restart could save nothing, so only a failure is retried,
-// and only a few times.
+// `over` reports whether an exited process needs no replacement. As long as the job continues, the process is replaced, even if it
+// exited cleanly after being asked to stop. If the run has no job, a restart could save nothing, so only a failed process is
+// restarted, and only a few times.
 func (r *runner) over(ctx context.Context, end procs.Exit, ends int) bool {
 	r.mu.Lock()
 	known := r.ended

@@ -31,7 +31,7 @@ func (r *runner) awaitKafka(ctx context.Context, job *holdfastv1.JobDescription)
 		}
 		job = newer
 	}
-	if r.localSince.IsZero() { // a local run prints the log of its program, which has these lines
+	if r.localSince.IsZero() { // a local run already prints its program's log, which contains these warnings
 		for _, line := range sinkwatch.Warnings(job) {
 			r.app.Note("%s", line)
 		}

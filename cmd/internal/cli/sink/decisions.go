@@ -59,7 +59,7 @@ refers to the sinks of the earlier job as long as they have unpublished output.`
 			}
 			r.Job, r.SinkId, r.RequestId = args[0], s.ID, id
 			_, err = js.RedirectSink(ctx, r)
-			return err //nolint:wrapcheck // its status says what to do
+			return err //nolint:wrapcheck // the gRPC status says what to do
 		}, func(s *view.Sink) string {
 			return fmt.Sprintf("%s: redirected, with %d units of %d records that wait", s.ID, s.Units, s.Records)
 		})
@@ -230,7 +230,7 @@ func (a *Commands) decideSinks(ctx context.Context, job string, names []string, 
 }
 
 // firstInLine finds the sinks that the user names by id, by operator, or by operator and subtask. If a name matches sinks of
-// several jobs, it selects those that the others wait for.
+// several jobs, it selects only the sinks of the job that must publish first.
 func firstInLine(list []view.Sink, job string, names []string) (chosen []view.Sink, err error) {
 	for _, name := range names {
 		first, found := "", false

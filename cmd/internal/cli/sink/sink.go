@@ -122,7 +122,7 @@ cases. SINK is an id or OPERATOR/SUBTASK; --all means every sink that needs a de
 	return cmd
 }
 
-// resolvedView is a sink that the user has decided about.
+// resolvedView is the printed result of the user's decision on whether a sink's output was published.
 type resolvedView struct {
 	ID string `json:"id"`
 	// Decision is PUBLISHED or NOT_PUBLISHED. The next field counts the units that it applies to.

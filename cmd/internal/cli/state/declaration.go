@@ -14,7 +14,7 @@ import (
 // selectState returns the decoder of the state that the flags name, or of the only state that fits them.
 func (f *stateFlags) selectState(where string, states []values.Decoder) (d values.Decoder, err error) {
 	uid, name := f.uid, f.state
-	if uid == "" || name == "" { // otherwise the node reports whether the state exists
+	if uid == "" || name == "" { // if both are given, the node reports whether the state exists
 		if uid, name, err = onlyState(where, states, uid, name); err != nil {
 			return d, err
 		}

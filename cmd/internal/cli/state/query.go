@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// maxQueryAnswer is large enough for a maximum-size response after its values have been expanded to JSON.
+// maxQueryAnswer is the maximum size of a query response that the command accepts. It fits the largest response after the values
+// have been expanded to JSON.
 const maxQueryAnswer = 64 << 20
 
 func (a *Commands) stateQueryCommand() *cobra.Command {

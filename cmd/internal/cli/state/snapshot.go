@@ -192,7 +192,7 @@ func (s *scanner) print(e values.Entry) error {
 	return err
 }
 
-// stateView is one state of a job, checkpoint or savepoint. Figures that only its backend could count are absent.
+// stateView describes one state of a job, checkpoint or savepoint. Figures that only the state's backend could compute are absent.
 type stateView struct {
 	UID  string `json:"uid"`
 	Name string `json:"name"`

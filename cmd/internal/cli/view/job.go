@@ -24,7 +24,7 @@ type Job struct {
 	SubtasksRunning           uint32 `json:"subtasks_running"`
 	LatestCompletedCheckpoint uint64 `json:"latest_completed_checkpoint"`
 	Restarts                  uint64 `json:"restarts"`
-	// CheckpointsHeld says why no periodic checkpoint begins even though periodic checkpoints are enabled.
+	// CheckpointsHeld says why no periodic checkpoint begins, even though periodic checkpoints are enabled.
 	CheckpointsHeld string `json:"checkpoints_held,omitempty"`
 	Generation      uint32 `json:"generation,omitempty"`
 	Release         string `json:"release,omitempty"`

@@ -24,7 +24,8 @@ type Sink struct {
 	NodeID      string `json:"node_id,omitempty"`
 	NodeName    string `json:"node_name,omitempty"`
 	Problem     *Error `json:"problem,omitempty"`
-	// Border is set for a sink taken over from the job that this one was restored from.
+	// Border is the checkpoint at which the sink's output ends. It is set only for a sink inherited from the job that this job was
+	// restored from.
 	Border uint64 `json:"border,omitempty"`
 	// Newest is the last checkpoint among the unpublished units.
 	Newest uint64 `json:"newest,omitempty"`
@@ -61,10 +62,10 @@ func SinksOf(list []*holdfastv1.SinkDescription) []Sink {
 	return out
 }
 
-// Gathered reports whether the sink takes the output of all subtasks.
+// Gathered reports whether this one sink collects the output of all subtasks of its operator.
 func (s *Sink) Gathered() bool { return strings.HasSuffix(s.ID, "/all") }
 
-// Name returns the sink as operator/subtask, or as the operator if it is gathered.
+// Name returns "operator/subtask", or just the operator if the sink collects the output of all subtasks.
 func (s *Sink) Name() string {
 	if s.Gathered() {
 		return s.OperatorUID

@@ -3656,7 +3656,7 @@ func (x *ConnectorSink) GetProperties() map[string]string {
 // Column is a byte string, or null, for each row.
 type Column struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Each subtask in turn.
+	// The bytes of all rows, concatenated.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	// -1: null.
 	Lengths       []int32 `protobuf:"zigzag32,2,rep,packed,name=lengths,proto3" json:"lengths,omitempty"`

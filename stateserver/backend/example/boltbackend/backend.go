@@ -33,7 +33,7 @@ func New(env backend.Env) (backend.Backend, error) {
 	return &Backend{dir: env.Dir}, nil
 }
 
-// mapBytes is the address space that a file is mapped into, and therefore the size of the largest state. It is reserved up front,
+// mapBytes is the size of each file's memory mapping, and therefore the maximum size of a state. The mapping is reserved up front,
 // because growing it would make a writer wait for readers, including snapshots.
 const mapBytes = 16 << 30
 

@@ -137,7 +137,8 @@ func (e *entries) chunk() ([]byte, error) {
 	return b, err
 }
 
-// fail records an error. It first reads to the end of the file, because a hash mismatch is the better error, and names the file.
+// fail records an error. It first reads to the end of the file, to see whether the file's hash is wrong. That error is more useful,
+// because it names the file.
 func (e *entries) fail(err error) {
 	if _, file := io.Copy(io.Discard, e.r); file != nil {
 		err = file

@@ -44,8 +44,8 @@ func (c commits) exists(ctx context.Context, number uint64) (bool, error) {
 	return err == nil, err
 }
 
-// `newest` returns the number of the newest record, or 0. It probes in growing steps from `number`, which was the newest at some
-// point, because a listing would grow with the age of the job.
+// `newest` returns the number of the newest record, or 0. It probes in growing steps from `number`, an earlier newest record. It
+// does not list the directory, because a listing would grow with the age of the job.
 func (c commits) newest(ctx context.Context, number uint64) (uint64, error) {
 	ok, err := c.exists(ctx, number)
 	if !ok {

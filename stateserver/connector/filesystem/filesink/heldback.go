@@ -12,8 +12,9 @@ const longestMonthMs = 32 * 24 * 3_600_000 // leaves room for a daylight saving 
 
 // completeThrough returns the time up to which the sink has all its rows, once its subtasks have passed dataTime (rule U9).
 //
-// The timestamps of later rows are newer than that data time, except within a window's lateness. But a column may hold the time of
-// any record that a window or a join upstream of the sink still holds, or the start of its window.
+// Rows that are still to come have timestamps after dataTime, except within a window's allowed lateness. But a column of such a row
+// may hold an earlier time: the time of any record that an upstream window or join still holds, or the start of that record's
+// window.
 func (t *target) completeThrough(dataTime int64) int64 {
 	if dataTime == math.MaxInt64 {
 		return dataTime
@@ -39,8 +40,8 @@ func (t *target) completeThrough(dataTime int64) int64 {
 	return least
 }
 
-// notHeld returns the time up to which an operator holds no records, given that it has emitted its results up to `emitted`. A
-// session can be of any length, so only its last record is accounted for.
+// notHeld returns a time such that the operator holds no records at or before it, given that the operator has emitted its results
+// up to `emitted`. A session can be of any length, so only its last record is accounted for.
 func notHeld(d *holdfastv1.OperatorDefinition, emitted int64) int64 {
 	w := d.GetWindows()
 	switch {

@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	// These limits fit file systems, and leave room in the 1,024 bytes of an S3 key.
+	// These are the maximum lengths of one path element and of a partition's whole directory path. They suit common file systems,
+	// and leave room in the 1,024 bytes of an S3 key.
 	maxElementBytes, maxDirBytes = 255, 640
-	// `quarter` is a quarter of an hour. Every time zone's offset is a multiple of it, so no partition ends within a quarter.
+	// `quarter` is a quarter of an hour. Every time zone's offset is a multiple of it, so all times in one quarter of an hour fall
+	// into the same partition.
 	quarter = 15 * time.Minute
 )
 

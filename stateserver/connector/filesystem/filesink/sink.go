@@ -140,8 +140,8 @@ func explain(url string, err error) error {
 	return err
 }
 
-// withoutPartitions returns err unchanged unless its cause e names a file in a partition. The names of partition directories
-// contain values of rows, so only the file's base name is kept then.
+// withoutPartitions removes partition directories from an error message, because their names contain row values. If the cause e
+// names a file in a partition, only the file's base name is kept. Otherwise err is returned unchanged.
 func withoutPartitions(url string, e *storage.Error, err error) error {
 	name := strings.TrimPrefix(e.URL, url)
 	if !strings.Contains(name, "=") {

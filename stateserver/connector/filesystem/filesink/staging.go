@@ -21,8 +21,8 @@ const (
 	maxOpen = 64
 	// maxPartitions bounds the partitions of one commit.
 	maxPartitions = 50_000
-	// maxBuffered limits the memory of all open files on a node with enough memory. The limit is checked after every checkEvery
-	// bytes of rows.
+	// maxBuffered is the most memory that all open files may buffer together, on a node with enough memory. Above it, the largest
+	// buffer is flushed. The limit is checked after every checkEvery bytes of rows.
 	maxBuffered, checkEvery = 48 << 20, 256 << 10
 )
 
@@ -120,9 +120,9 @@ func (s *staging) partitionOf(r publish.Row) (*partition, error) {
 // yieldRow is a callback that receives a row and the number of its partition.
 type yieldRow func(partition int, r publish.Row) error
 
-// writeAll writes the rows of maxOpen partitions, starting at the partition number in the parameter `first`. It spills the other rows
-// to local files by the next digit of their partition's number, and then does the same with each of those files. The parameter `unit`
-// is the weight of that digit.
+// writeAll writes the rows of maxOpen partitions, starting at partition number `first`. Rows of other partitions are spilled to
+// local files, grouped by the next digit of their partition number as in a radix sort. writeAll then processes each spill file in
+// the same way. `unit` is the place value of that digit.
 func (s *staging) writeAll(ctx context.Context, first, unit int, each func(yieldRow) error) error {
 	var spills [maxOpen]spill
 	defer func() {

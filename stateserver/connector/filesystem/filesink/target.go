@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// maxShrinking limits the assumed ratio of output bytes to file bytes.
+	// maxShrinking caps the ratio of output bytes to file bytes. The sink uses that ratio to estimate how much output fills a file.
 	maxShrinking = 16
 	// `revealers` is the number of files that are made visible concurrently.
 	revealers = 8
@@ -45,7 +45,8 @@ type target struct {
 	checked bool
 	laidOut bool   // the partition layout has been checked against the rows of a commit
 	number  uint64 // the number of the newest known record
-	// The field `finished` is the marker of the newest known record, once this publisher has revealed its files.
+	// The field `finished` is the marker of the newest known commit record. It is set once this publisher has made that record's
+	// files visible.
 	finished *publish.Marker
 }
 

@@ -69,7 +69,8 @@ func (r *reader) checkCursors(found map[fileID]*file) error {
 	return nil
 }
 
-// forgetMissing forgets finished files a week after they have vanished. If there is no room for all, the oldest go sooner.
+// forgetMissing drops the records of finished files a week after the files have vanished. If the records exceed `room`, the oldest
+// are dropped sooner.
 func (r *reader) forgetMissing(found map[fileID]*file, room int) {
 	today, byID := uint16(r.now().Unix()/(24*3600)), r.finished.byID
 	var missing []fileID

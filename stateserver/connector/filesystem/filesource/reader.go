@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// batchBytes is the size at which a batch ends; it shrinks to leastBatchBytes when memory is short. A node holds about
+	// batchBytes is the maximum size of a batch; when memory is short, the maximum shrinks to leastBatchBytes. A node holds about
 	// batchCopies copies of each batch.
 	batchBytes, leastBatchBytes, batchCopies = 1 << 20, 64 << 10, 4
 	// pollWait is the longest that Poll waits for the next listing.
 	pollWait = 100 * time.Millisecond
-	// headStart is how long new files in a watched directory wait, so that every subtask holds back event time for its files before
-	// any subtask advances it.
+	// headStart is the delay before new files in a watched directory are read. It gives every subtask time to hold back event time
+	// for its own files before any subtask advances event time.
 	headStart = time.Second
-	// listingPatience is how late a listing may be, on top of twice the last listing's duration, before the ends of the splits
-	// count as unknown.
+	// listingPatience is how long a listing may be overdue, in addition to twice the last listing's duration. After that, the end
+	// offsets of the splits are reported as unknown.
 	listingPatience = 2500 * time.Millisecond
 	// patientChanges is the number of times that a file may change before the source reports that it is waiting for the file.
 	patientChanges = 5
@@ -144,7 +144,8 @@ func (r *reader) findFiles(ctx context.Context) error {
 	return nil
 }
 
-// Listing implements source.Lister. A bounded source lists until it finds nothing new, so only its end counts.
+// Listing implements source.Lister. A bounded source never reports its listing as read, because it keeps listing until it finds no
+// new files, and then ends.
 func (r *reader) Listing() source.Listing {
 	read := !r.bounded() && r.listings > 0 && len(r.queue) == 0
 	return source.Listing{Read: read, Vacant: read && r.othersHaveFiles && len(r.finished.byID) == 0}
@@ -301,7 +302,7 @@ func (r *reader) HighWatermarks(dst []int64) []int64 {
 	return append(dst, r.ends...)
 }
 
-// RecentEnds implements source.EndWatcher. A store that does not answer a listing may have new files.
+// RecentEnds implements source.EndWatcher. While a listing is overdue, the ends are unknown, because the store may have new files.
 func (r *reader) RecentEnds(dst []int64, _ time.Time) []int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

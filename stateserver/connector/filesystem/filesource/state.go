@@ -24,7 +24,7 @@ type cursor struct {
 
 // The type `finished` records a file that has been read completely.
 type finished struct {
-	// `version` is a hash of the file's version. It only decides whether a change is reported.
+	// `version` is a hash of the file's version. It is used only to detect and report that a finished file has changed.
 	version uint16
 	// missingSince is the day on which the file disappeared from listings, in days since 1970, or 0.
 	missingSince uint16

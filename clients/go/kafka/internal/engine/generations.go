@@ -2,13 +2,13 @@ package engine
 
 import "sync"
 
-// Generations counts the records that a writer has not yet written. Each record belongs to a generation, and records complete in any order. A
-// generation is safe once it and all earlier ones have no open record.
+// Generations counts the records that a writer has not yet written. Each record belongs to a generation, and records complete in
+// any order. A generation is safe once it and all earlier ones have no unwritten records.
 type Generations struct {
 	Notify func() // as in sink.OpenOptions
 
 	mu sync.Mutex
-	// `open` holds the number of unwritten records in each generation, from the oldest open generation to the current one.
+	// `open` holds the number of unwritten records in each generation, from the oldest generation that has any to the current one.
 	open  []int
 	first uint64
 	err   error
@@ -20,7 +20,7 @@ func NewGenerations(notify func()) *Generations {
 	return &Generations{Notify: notify, open: []int{0}, first: 1}
 }
 
-// Add adds n open records to the current generation, and returns that generation.
+// Add adds n unwritten records to the current generation, and returns that generation.
 func (g *Generations) Add(n int) uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -17,7 +17,7 @@ type answer struct {
 	raw     []byte // complete batches that have not been started
 	records records
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction // by first offset
-	// `open` holds the producers whose aborted transactions span this position in the log.
+	// `open` is the set of producers that have an aborted transaction in progress at the current position in the log.
 	open map[int64]struct{}
 }
 
@@ -31,7 +31,7 @@ func inOrder(aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) []kms
 
 // wholeBatches trims a broker's data to complete batches. It also returns the offset after those batches and the leader epoch of
 // the last one, or -1 for both if there is none. Damaged data is left for nextBatch to report, because nextBatch knows the
-// preceding records. The same goes for a truncated first batch, which no broker has sent since KIP-74.
+// preceding records. nextBatch also reports a truncated first batch, although no broker has sent one since KIP-74.
 func wholeBatches(raw []byte) (whole []byte, next int64, epoch int32) {
 	next, epoch = -1, -1
 	for at := 0; ; {

@@ -16,7 +16,7 @@ var (
 	errLarge = errors.New("a decompressed record batch is larger than receive.message.max.bytes")
 )
 
-// smallBatch is the uncompressed size up to which a batch is not charged to the memory budget.
+// smallBatch is the largest uncompressed batch that can be unpacked without reserving memory from the node's budget.
 const smallBatch = 2 << 20
 
 // unpacker decompresses batches one after another into the same buffer.
@@ -26,7 +26,7 @@ type unpacker struct {
 	// byBound holds a decompressor for each size limit that was used.
 	byBound map[int]kgo.Decompressor
 	budget  *budget.Buffer // nil outside a node
-	// `awaited` is set while the unpacker holds memory from the budget for a large batch.
+	// `awaited` is set while the unpacker has memory reserved from the node's budget for a large batch.
 	awaited bool
 }
 

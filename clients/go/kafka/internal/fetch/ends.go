@@ -21,8 +21,9 @@ const (
 	anyBroker = -1
 )
 
-// Ends polls each broker for the end offsets of its partitions. Fetch responses cannot show that a partition has no more records: a
-// broker that is down also sends nothing, and nothing is fetched while the program is behind. Ends is safe for concurrent use.
+// Ends polls each broker for the end offsets of its partitions. Separate requests are needed because a lack of fetched records does
+// not prove that a partition has no more: the broker may be down, or fetching may be paused because the program is behind. Ends is
+// safe for concurrent use.
 type Ends struct {
 	kafka   *kgo.Client
 	ctx     context.Context

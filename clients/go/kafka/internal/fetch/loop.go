@@ -7,10 +7,11 @@ import (
 )
 
 const (
-	// heldAnswers is how many answers of one partition may wait for Poll.
+	// heldAnswers is the maximum number of answers that one partition may have queued for Poll. At this limit, fetching of the
+	// partition pauses.
 	heldAnswers = 2
-	// shortWait is the maximum wait of a Fetch request that omits some of the broker's partitions. Those partitions may have buffer
-	// space again soon, and the broker answers only one request at a time.
+	// shortWait is the maximum time that a broker may hold a Fetch request which omits some of the broker's partitions. The wait is
+	// short because the omitted partitions may need fetching soon, and the broker answers only one request at a time.
 	shortWait = 5 * time.Millisecond
 	// firstPause and longestPause bound the pause between retries for a partition that has an error.
 	firstPause, longestPause = 20 * time.Millisecond, time.Second

@@ -1,13 +1,13 @@
 package fetch
 
 const (
-	// leastBytes is the memory that a reader may always use, however full its node is.
+	// leastBytes is the number of bytes that a reader may always use, even if its node is short of memory.
 	leastBytes = 1 << 20
 	// batchCopies is the approximate number of copies that a node makes of the records of one poll.
 	batchCopies = 3
 )
 
-// `fit` computes the fraction of the configured buffer sizes that a reader on a node may use now. The caller holds mu.
+// `fit` adjusts the reader's buffer sizes to the memory that its node can currently spare. The caller holds mu.
 func (r *Reader) fit() {
 	if r.memory == nil {
 		return

@@ -25,7 +25,7 @@ type partition struct {
 	timestamp int64
 	high      atomic.Int64
 
-	// The rest is guarded by Reader.mu.
+	// The remaining fields are guarded by Reader.mu.
 
 	// fetchFrom is the next offset to fetch. epoch is the leader epoch of the last batch before that offset, or -1 if unknown. A
 	// broker uses the epoch to detect that its log was truncated.
@@ -79,7 +79,8 @@ func (p *partition) advance(next int64, epoch int32) {
 }
 
 const (
-	// replicaAge is how long a replica is read before the leader may name a better one, like Kafka's metadata.max.age.ms.
+	// replicaAge is how long the reader fetches from a follower replica before it asks the leader again which replica to use. It
+	// corresponds to Kafka's metadata.max.age.ms.
 	replicaAge = 5 * time.Minute
 	// `shunned` is how long the reader keeps reading from the leader after a replica has failed.
 	shunned = time.Minute
@@ -90,7 +91,7 @@ func (p *partition) follow(replica int32) {
 	p.replica, p.reconsider = replica, time.Now().Add(replicaAge)
 }
 
-// shunReplicas switches to the leader, and keeps the leader from naming a replica for a while.
+// shunReplicas switches back to fetching from the leader, and prevents redirection to another replica for a while.
 func (p *partition) shunReplicas() {
 	p.replica, p.reconsider = -1, time.Now().Add(shunned)
 }
@@ -135,7 +136,8 @@ func (e *PartitionError) Error() string {
 // Unwrap returns the cause.
 func (e *PartitionError) Unwrap() error { return e.Err }
 
-// TruncatedError means that a log was truncated below the read position: an unclean election lost records that were acknowledged.
+// TruncatedError means that a log was truncated below the read position: an unclean election lost records that were already
+// acknowledged.
 type TruncatedError struct {
 	// EndOffset is the current end offset of the last leader epoch that was read.
 	EndOffset int64

@@ -223,8 +223,9 @@ func (r *Reader) next(ctx context.Context, wait bool) *answer {
 	}
 }
 
-// choose returns the index of the answer whose partition is furthest back in time, unless another answer has waited too long.
-// Partitions then advance together, so windows and joins hold less state while a backlog is read. The caller holds mu.
+// choose returns the index of the answer that Poll should read next. It picks the partition with the oldest timestamps, unless
+// another answer has waited too long. That keeps the partitions close in event time, so windows and joins hold less state while a
+// backlog is read. The caller holds mu.
 func (r *Reader) choose() int {
 	earliest, oldest := 0, 0
 	for i, a := range r.arrived {
@@ -252,8 +253,8 @@ func (r *Reader) release(a *answer) {
 	r.notify()
 }
 
-// putBack fetches a partition again from its current position, because the data after that position is damaged. It discards the
-// partition's later answers, so that no record is skipped.
+// putBack makes the reader fetch a partition again from its current position. It is called when the data after that position is
+// damaged. It discards the partition's later answers, so that no record is skipped.
 func (r *Reader) putBack(p *partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

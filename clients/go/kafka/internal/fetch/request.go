@@ -10,9 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// newestFetch is the first Fetch version that identifies topics by id, so that the reader never reads another topic with the same
-// name. newestByName is the last version that uses names, for topics without an id. From version 12 on, a broker reports where its
-// log was truncated (KIP-320, KIP-595).
+// newestFetch and newestByName are the highest Fetch versions that the reader uses. newestFetch is the first version that
+// identifies topics by id, which keeps the reader from reading another topic with the same name. newestByName is the last version
+// that uses names, and serves topics without an id. From version 12 on, a broker reports where its log was truncated (KIP-320,
+// KIP-595).
 const newestFetch, newestByName = 13, 12
 
 // MaxVersions returns the highest request versions that a [Reader]'s client may use.

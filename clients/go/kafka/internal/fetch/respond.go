@@ -77,7 +77,8 @@ func (r *Reader) unanswered(q *question) {
 	}
 }
 
-// `lead` records the partitions' leaders. Metadata that is older than the known leader epoch (KIP-320) is requested again.
+// `lead` records the partitions' leaders from a metadata response. If the response has an older leader epoch than one seen before
+// (KIP-320), the metadata is requested again.
 func (r *Reader) lead(m *kmsg.MetadataResponse, left map[name]*partition) {
 	for _, t := range m.Topics {
 		if t.Topic == nil {
@@ -150,7 +151,8 @@ func (r *Reader) fetched(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-// `patient` is the number of consecutive failures that go unreported, because a dead leader is usually replaced soon.
+// `patient` is the number of consecutive failures of a partition that are retried without reporting an error. Early failures are
+// tolerated because a dead leader is usually replaced soon.
 const patient = 5
 
 // `trouble` schedules a retry for a partition. The retry goes to the broker that is the leader at that point. An error that may be

@@ -66,7 +66,8 @@ final class Accumulators {
 
     /**
      * Returns the type in which the function's accumulators are stored. Returns null if plain JSON would not restore them, or if
-     * they cannot be merged. The result decides what open windows store, so it must stay the same from one release to the next.
+     * they must be merged and the function has no merge method. The result determines the format of open windows' state, so it
+     * must stay the same from one release to the next.
      */
     static <A> TypeInformation<A> typeOf(AggregateFunction<?, A, ?> function, boolean merges) {
         try {
@@ -76,13 +77,13 @@ final class Accumulators {
                     == AggregateFunction.class;
             return !lacksMerge && fresh != null && alike(fresh, type.decode(type.asUnchecked().encode(fresh))) ? type : null;
         } catch (IOException | ReflectiveOperationException | RuntimeException e) {
-            return null; // the function's own exception recurs with its first window
+            return null; // if the function has thrown, it will throw again for its first window
         }
     }
 
     /**
-     * Reports whether a copy has collections of the same classes as its original. For example, the copy of a TreeSet that is
-     * declared as a Set has another class.
+     * Reports whether the collections in {@code copy} have the same classes as those in {@code original}. For example, a TreeSet
+     * in a field that is declared as a Set is copied as a different class.
      */
     private static boolean alike(Object original, Object copy) throws IllegalAccessException {
         if (original == copy || original == null || !original.getClass().isInstance(copy)) {

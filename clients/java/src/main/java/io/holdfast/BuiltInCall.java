@@ -11,7 +11,8 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Calls an operator that the nodes know by its name (rule S32). Each of its records is a list that holds a value and its fields.
+ * Calls a built-in operator, which the nodes implement and identify by name (rule S32). Each of the operator's records is a list
+ * that holds a value and its fields.
  */
 final class BuiltInCall {
     /** Builds a result from a value and the fields that the operator emitted with that value. */
@@ -21,7 +22,9 @@ final class BuiltInCall {
 
     private BuiltInCall() {}
 
-    /** Adds the operator. Each of the given functions returns a field that is sent with a value. */
+    /**
+     * Adds the operator. Each of the given functions extracts one field from a value. The fields are sent along with the value.
+     */
     static <T, R> SingleOutputStreamOperator<R> add(KeyedStream<T, ?> stream, BuiltIn.Builder operator,
             List<MapFunction<T, byte[]>> fields, Result<T, R> result) {
         TypeInformation<T> values = stream.type.asExact();

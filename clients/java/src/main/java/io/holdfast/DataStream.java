@@ -97,8 +97,8 @@ public class DataStream<T> {
     }
 
     /**
-     * Sends each value to all subtasks. When the stream is connected to another one, each subtask keeps the given broadcast
-     * states.
+     * Sends each value to all subtasks. The descriptors declare the broadcast states for the function that processes the
+     * connected streams.
      */
     public BroadcastStream<T> broadcast(MapStateDescriptor<?, ?>... states) {
         return new BroadcastStream<>(this, List.of(states));
@@ -157,7 +157,7 @@ public class DataStream<T> {
 
     /** Sets the event time and watermarks of the source, using the Flink 1 API. */
     public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(BoundedOutOfOrdernessTimestampExtractor<T> extractor) {
-        // Unlike a strategy, an extractor does not keep the watermark one more millisecond behind.
+        // A strategy keeps the watermark one extra millisecond behind and an extractor does not, so subtract that millisecond.
         Duration bound = Duration.ofMillis(Math.max(extractor.getMaxOutOfOrdernessInMillis() - 1, 0));
         return assignTimestampsAndWatermarks(WatermarkStrategy.<T>forBoundedOutOfOrderness(bound)
                 .withTimestampAssigner((value, recordTime) -> extractor.extractTimestamp(value)));
@@ -168,18 +168,18 @@ public class DataStream<T> {
     }
 
     /**
-     * Passes each value on once, when it can no longer change. Put it before anything that acts on the result of a window or a
-     * join, such as an alert. A result is provisional while records may still arrive that change it, for example because the
-     * clock has closed its window during a pause. This operator holds such a value for as long as necessary, and drops it if it
-     * is withdrawn. At the end of the input it passes on all that it holds.
+     * Delays each value until the value can no longer change, and then emits it once. Put this operator before anything that acts
+     * on the result of a window or a join, such as an alert. A result is provisional while records may still arrive that change
+     * it, for example because the clock has closed its window during a pause. The operator holds such a value for as long as
+     * necessary, and drops it if it is withdrawn. At the end of the input, it emits all remaining values.
      */
     public SingleOutputStreamOperator<T> finalResults() {
         return finalResults(Duration.ZERO);
     }
 
     /**
-     * Like {@link #finalResults()}, but holds a value for at most this long; zero means no limit. If the result changes after that, its
-     * new version is passed on too, and the job reports it.
+     * Like {@link #finalResults()}, but holds a value for at most {@code longestWait}; zero means no limit. If the result changes
+     * after that, its new version is emitted too, and the job reports the late change.
      */
     public SingleOutputStreamOperator<T> finalResults(Duration longestWait) {
         if (longestWait.isNegative()) {
@@ -300,7 +300,7 @@ public class DataStream<T> {
     }
 
     private List<Node.Edge> unkeyed() {
-        // After a function, the values stay in the subtasks of their keys.
+        // For a keyed stream, insert a pass-through function, so that the values stay in the subtasks of their keys.
         return this instanceof KeyedStream<?, ?> ? filter(any -> true).edges : edges;
     }
 }

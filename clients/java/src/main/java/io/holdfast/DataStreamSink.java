@@ -7,7 +7,10 @@ public final class DataStreamSink<T> {
     private final Node step;
     private final Node first;
 
-    /** Creates the settings of a sink. The sink's step may follow a function that serializes the values. */
+    /**
+     * Creates the settings of a sink. {@code step} is the sink itself. {@code first} is either the same node, or the function
+     * that serializes the values for the sink.
+     */
     DataStreamSink(Node step, Node first) {
         this.step = step;
         this.first = first;

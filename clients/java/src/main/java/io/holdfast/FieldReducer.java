@@ -3,8 +3,8 @@ package io.holdfast;
 import io.holdfast.functions.ReduceFunction;
 
 /**
- * The function of {@code sum}, {@code min} or {@code max}. Its kind lets the nodes refuse a new version that computes a different
- * aggregate.
+ * The function of {@code sum}, {@code min} or {@code max}. {@code kind} names the aggregate, so that the nodes can refuse a new
+ * program version that computes a different aggregate.
  */
 record FieldReducer<T>(String kind, ReduceFunction<T> function) implements ReduceFunction<T> {
     @Override

@@ -17,7 +17,7 @@ public final class JoinedStreams<A, B> {
     private final Join.Builder join = Join.newBuilder();
     private DataStream<A> left;
     private DataStream<B> right;
-    /** The changes whose rows are the right values, or null if the right stream is not a stream of changes. */
+    /** If the right stream consists of database changes, this field holds that stream. Otherwise it is null. */
     private DataStream<Change<B>> changes;
     private FilterFunction<B> deletes;
 

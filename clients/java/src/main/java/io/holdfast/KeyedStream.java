@@ -47,9 +47,9 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     }
 
     /**
-     * Drops a value if its key had an earlier value less than {@code ttl} before, in event time. A dropped value also restarts
-     * that period. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the
-     * order of arrival.
+     * Drops a value if another value with the same key occurred less than {@code ttl} earlier in event time. A dropped value also
+     * restarts that period. The other values are emitted when the watermark reaches their time, so the earliest value wins,
+     * whatever the order of arrival.
      */
     public SingleOutputStreamOperator<T> distinct(Duration ttl) {
         BuiltIn.Builder operator = BuiltIn.newBuilder().setName("distinct")
@@ -106,8 +106,9 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     }
 
     /**
-     * Begins a join of each value with the newest row of a table that the changes maintain. Unless the changes are keyed, their primary
-     * key is read as the key of this stream: one column as a number or a text, several as a record.
+     * Begins a join of each value with the newest row of the table that {@code changes} updates. Unless {@code changes} is keyed,
+     * each change's primary key is converted to the key type of this stream. A single column becomes a number or a string, and
+     * several columns become a record.
      */
     public <B> JoinedStreams<T, B> joinTable(DataStream<Change<B>> changes, Class<B> rowType) {
         return JoinedStreams.ofChanges(this, keyed(changes), rowType, JoinKind.JOIN_KIND_TABLE);

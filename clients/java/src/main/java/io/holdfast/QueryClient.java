@@ -12,7 +12,7 @@ import java.util.Map;
 /** Lets an application read the keyed state of jobs. It finds the nodes and the credentials as a program does, and is thread-safe. */
 public final class QueryClient implements AutoCloseable {
     private final QueryNodes nodes;
-    /** Flink's semantics change how some keys are encoded. */
+    /** Set if the jobs use Flink's semantics, which change how some keys are encoded. */
     private final boolean flink;
 
     /** Uses the process's environment variables, and retries a query for 30 seconds while nodes fail. */

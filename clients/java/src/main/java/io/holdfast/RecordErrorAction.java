@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * What happens to a record, a window's result, a pair or a timer on which the program's code throws. Give it to {@code
+ * Says what happens when the program's code throws on a record, a window result, a joined pair or a timer. Pass it to {@code
  * onRecordError} of an operator, a sink or the environment. It is immutable. docs/failed-records.md has the rules.
  */
 public final class RecordErrorAction {
@@ -56,22 +56,22 @@ public final class RecordErrorAction {
         return of(RecordErrors.newBuilder().setAction("retry"));
     }
 
-    /** Returns a retry whose first wait is {@code initial}, and whose waits double up to {@code max}. */
+    /** Returns a retry action whose first wait is {@code initial}, and whose waits double up to {@code max}. */
     public RecordErrorAction withBackoff(Duration initial, Duration max) {
         long first = Durations.positive("the first wait of a retry", initial);
         return new RecordErrorAction(ofRetry("withBackoff").setInitialBackoffMs(first)
                 .setMaxBackoffMs(Durations.atLeast(first, "the longest wait of a retry", max)), policy.retried());
     }
 
-    /** Returns a retry that fails the attempt once a record has failed for this long. */
+    /** Returns a retry action that fails the attempt once a record has kept failing for the given time. */
     public RecordErrorAction withTimeout(Duration timeout) {
         return new RecordErrorAction(ofRetry("withTimeout").setTimeoutMs(Durations.positive("the timeout of a retry", timeout)),
                 policy.retried());
     }
 
     /**
-     * Returns a retry for only these exceptions, their subclasses, and exceptions caused by them. The job's policy applies
-     * to others.
+     * Returns a retry action that covers only the given exceptions, their subclasses, and exceptions caused by them. The job's
+     * policy applies to others.
      */
     @SafeVarargs
     @SuppressWarnings("varargs")

@@ -4,8 +4,8 @@ import io.holdfast.functions.ReduceFunction;
 import io.holdfast.types.Fields;
 
 /**
- * Values that can be reduced: all values of a key so far, or the values of a key in a window. Fields are the fields of tuples and
- * POJOs. As in SQL, a field that is null is skipped.
+ * A stream that supports reductions, either over all values of a key so far or over a key's values in a window. The methods that
+ * take a field work on tuples and POJOs. As in SQL, a field that is null is skipped.
  */
 public interface Reducible<T> {
     /** Combines the values with the function. */

@@ -12,7 +12,10 @@ import java.util.function.Supplier;
 /** The output of an operator, and the operator's settings. Change the settings before the stream is used. */
 public final class SingleOutputStreamOperator<T> extends DataStream<T> {
     final Node node;
-    /** The node that has the uid: the function, or the node-side step whose output the function takes. */
+    /**
+     * The node that carries the operator's uid. That is the function's own node, or the node-side step whose output the function
+     * receives.
+     */
     private final Node named;
     /** For a window, maps the id of a tag to the stream of late records. */
     Map<String, Supplier<DataStream<?>>> late = Map.of();
@@ -25,7 +28,8 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
     }
 
     /**
-     * Sets the uid under which state and positions are stored. Without a uid, they are lost when the job's steps change.
+     * Sets the uid under which state and positions are stored. Without a uid, state and positions are lost when the job's steps
+     * change.
      */
     public SingleOutputStreamOperator<T> uid(String uid) {
         named.step.setUid(uid);

@@ -86,7 +86,7 @@ public final class StreamExecutionEnvironment {
         return config;
     }
 
-    /** Has no effect: results do not depend on which operators are chained. {@code startNewChain} separates two of them. */
+    /** Has no effect: results do not depend on which operators are chained. {@code startNewChain} separates two operators. */
     public StreamExecutionEnvironment disableOperatorChaining() {
         return this;
     }
@@ -228,7 +228,7 @@ public final class StreamExecutionEnvironment {
         Node step = graph.add(new Node(List.of()));
         step.step.setName(name).setKafkaSource(source.toProto());
         SingleOutputStreamOperator<T> values;
-        if (source.getDeserializer().getClass() == SimpleStringSchema.class) { // such a string need not be sent back to the node
+        if (source.getDeserializer().getClass() == SimpleStringSchema.class) { // an unchanged string need not be sent back
             values = behind(step, Types.STRING, Void.class, (f, text, out) -> out.collect((T) (text == null ? "" : text)));
             values.returns((TypeInformation<T>) Types.STRING);
         } else if (source.getDeserializer() instanceof DeserializationSchema<?> schema) {
@@ -336,7 +336,8 @@ public final class StreamExecutionEnvironment {
     }
 
     /**
-     * Returns the stream that a function produces from the output of a node-side step. Its uid and parallelism are the step's.
+     * Returns the stream that a function produces from the output of a node-side step. The stream shares the step's uid and
+     * parallelism.
      */
     <F, I, O> SingleOutputStreamOperator<O> behind(Node step, String tag, TypeInformation<I> type, F function, Node.Logic<F, I, O> logic) {
         Node.Argument output = new Node.Argument(List.of(new Node.Edge(step, tag, Node.Routing.FORWARD)), type, null);
@@ -367,7 +368,10 @@ public final class StreamExecutionEnvironment {
         return graph;
     }
 
-    /** Returns the modes for a stream that depends on them. From then on, the setting for Flink's semantics cannot change. */
+    /**
+     * Returns the job's modes, for building a stream that depends on them. After this call, Flink's semantics can no longer be
+     * turned on or off.
+     */
     Modes modes() {
         modesUsed = true;
         return currentModes();

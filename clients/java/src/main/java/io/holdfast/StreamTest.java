@@ -37,7 +37,7 @@ public final class StreamTest implements AutoCloseable {
         }
     }
 
-    /** Not serializable, so that the sink's copy adds to the test's list. */
+    /** Holds the list of results. This record is not serializable, so copies of the sink share it and add to the test's list. */
     private record Results<T>(List<T> values) {}
 
     /** Not serializable either. */
@@ -115,7 +115,7 @@ public final class StreamTest implements AutoCloseable {
 
     /**
      * Advances the watermark as the clock does while the input is silent. Windows up to this time emit their results. A value
-     * that is sent for one of them later causes a revision, until {@link #watermark} has passed the window too.
+     * that is sent later for such a window revises its result. Revisions stop once {@link #watermark} has also passed the window.
      */
     public void idleUntil(long time) throws Exception {
         runner().advance(time, Long.MIN_VALUE, runner().clock());

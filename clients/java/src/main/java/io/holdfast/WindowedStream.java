@@ -20,7 +20,10 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         List<V> finish(S kept, Batch batch) throws Exception;
     }
 
-    /** The maximum number of windows that a value may belong to if each window keeps its own accumulator (rule S21). */
+    /**
+     * The maximum number of overlapping windows for which each window keeps its own accumulator (rule S21). If a value belongs to
+     * more windows than this, the windows store their values instead.
+     */
     private static final int MOST_ACCUMULATORS = 100;
 
     private final KeyedStream<T, K> stream;
@@ -162,8 +165,8 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     }
 
     /**
-     * Adds windows that store one accumulator each. They have the same steps and kind as windows that store values, so they can
-     * take over those windows' state.
+     * Adds windows that store one accumulator each. These windows use the same steps and kind as windows that store values, so a
+     * job can switch to accumulators and keep its state.
      */
     private <A, V, R> SingleOutputStreamOperator<R> accumulated(String kind, Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
             ProcessWindowFunction<V, R, K, W> function) {
@@ -189,7 +192,8 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         SingleOutputStreamOperator<List<V>> finished = env.behind(step, kept, finish,
                 (f, value, out) -> out.collect(f.finish(value, out.batch())));
         finished.node.handsOver = true;
-        // This always runs in the same step, so the key and the window belong to the current record.
+        // The window function always runs in the same step as the previous function, so the key and the window belong to the
+        // current record.
         Node node = finished.<ProcessWindowFunction<V, R, K, W>, R>transform(function,
                 (f, values, out) -> f.process(out.batch().recordKey(stream.keyType), context(f, out), values, out)).node;
         node.follows = step;

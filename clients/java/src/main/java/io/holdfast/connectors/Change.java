@@ -13,8 +13,8 @@ import java.util.function.Function;
  * @param before the former row, or null. Most databases send only its key, and only for a delete
  * @param after the new row; null for a delete
  * @param time when the database made the change, or null
- * @param absent the columns of {@link #row} that the database has not sent, such as large values that an update has not changed. As long
- *     as their fields are null, an upsert and a table join keep the former values
+ * @param absent the columns of {@link #row} that the database has not sent, such as large values that an update has not
+ *     changed. An upsert or a table join keeps such a column's former value, unless the program has set the field
  */
 public record Change<T>(Op op, Map<String, Object> key, T before, T after, Instant time, Set<String> absent) {
     /** Debezium's c, u, d and r. READ is a row of a snapshot. */

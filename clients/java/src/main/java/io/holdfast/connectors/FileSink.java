@@ -29,7 +29,10 @@ public final class FileSink<T> implements RowSink<T> {
         return setProperty("sink.rolling-policy.rollover-interval", Durations.atLeast(0, "the rollover interval", interval) + " ms");
     }
 
-    /** Sets roughly how many bytes of output cause the waiting rows to be written sooner. The default is 128 MiB. */
+    /**
+     * Sets the approximate number of pending bytes at which files are written without waiting for the rollover interval. The
+     * default is 128 MiB.
+     */
     public FileSink<T> withMaxPartSize(long bytes) {
         return setProperty("sink.rolling-policy.file-size", String.valueOf(bytes));
     }

@@ -32,7 +32,10 @@ public record Format(Map<String, String> properties) {
         return with("columns", columns);
     }
 
-    /** Declares a column for each field of a class. A Parquet sink needs the precision of a decimal, which a class does not have. */
+    /**
+     * Declares a column for each field of a class. A Parquet sink with decimals cannot use this method, because it needs their
+     * precision and a class does not specify one.
+     */
     public Format withColumns(Class<?> type) {
         String columns = RowColumns.declaration(type);
         if (columns.isEmpty()) {

@@ -7,8 +7,8 @@ public final class Formats {
     private Formats() {}
 
     /**
-     * Returns the format for CSV with a header. Unless columns are declared, a source converts the text by the fields of its
-     * class.
+     * Returns the format for CSV with a header. Unless columns are declared, a source converts the text to the field types of the
+     * stream's class.
      */
     public static Format csv() {
         return named("csv");

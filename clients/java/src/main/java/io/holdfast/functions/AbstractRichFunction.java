@@ -3,8 +3,8 @@ package io.holdfast.functions;
 import java.util.Objects;
 
 /**
- * A function with a life cycle and a {@link RuntimeContext}. A job declares its states before it runs, so a copy of a function on
- * a keyed stream is opened and closed one extra time, in {@code execute}.
+ * A function with a life cycle and a {@link RuntimeContext}. A job declares its states before it runs, so {@code execute} opens
+ * and closes one extra copy of each function on a keyed stream.
  */
 public abstract class AbstractRichFunction implements Function {
     private transient RuntimeContext context;

@@ -23,7 +23,7 @@ public final class AsyncRetryStrategies {
             backoff = attempts -> (long) Math.min(initialDelay * Math.pow(multiplier, attempts - 1), maxRetryDelay);
         }
 
-        /** Retries a call whose results match. The results of the last attempt are emitted in any case. */
+        /** Retries a call whose results match the condition. The results of the last attempt are emitted even if they match. */
         public ExponentialBackoffDelayRetryStrategyBuilder<O> ifResult(Predicate<? super Collection<O>> condition) {
             ifResult = condition;
             return this;

@@ -8,7 +8,7 @@ import java.util.*;
 
 /** The arguments of a program by their names, as in Flink: {@code --topic orders --verbose}. */
 public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
-    /** The value of an argument that is given without a value. It is the same as in Flink, since programs can see it. */
+    /** The placeholder value of an argument that is given without a value. Programs can see it, so it is the same as in Flink. */
     private static final String NO_VALUE = "__NO_VALUE_KEY";
 
     private final Map<String, String> values;
@@ -85,7 +85,9 @@ public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
         return values.getOrDefault(name, otherwise);
     }
 
-    /** Returns the value, and throws if there is none. The methods for other types that take no default throw too. */
+    /**
+     * Returns the value, and throws if there is none. The getters for other types also throw, unless they are given a default.
+     */
     public String getRequired(String name) {
         if (!has(name)) {
             throw new IllegalArgumentException("the parameter " + name + " is missing: pass --" + name + " VALUE");

@@ -28,7 +28,7 @@ public interface RuntimeContext {
     /** Returns the parallelism of the function. */
     int getNumberOfParallelSubtasks();
 
-    /** Returns this context, since Flink 2 asks for the subtask through this method. */
+    /** Returns this context. The method exists because Flink 2 programs get the subtask's index and parallelism through it. */
     default RuntimeContext getTaskInfo() {
         return this;
     }

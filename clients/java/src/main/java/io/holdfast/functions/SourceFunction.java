@@ -17,8 +17,8 @@ public interface SourceFunction<T> extends Function {
         void collectWithTimestamp(T element, long timestamp);
 
         /**
-         * Returns the lock to hold while emitting values and updating the state that covers them. The values reach the job only after
-         * the lock is released, so do not sleep or wait for input while holding it.
+         * Returns the lock to hold while emitting values and updating the state that records the source's position. The values
+         * reach the job only after the lock is released, so do not sleep or wait for input while holding it.
          */
         Object getCheckpointLock();
 

@@ -12,7 +12,7 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
 
     /**
      * Builds records for one topic from a schema for values and an optional schema for keys. It is its own builder, and its
-     * setters return copies. In a job with Flink's semantics, a setter also takes effect if its result is not used.
+     * setters return copies. In a job with Flink's semantics, a setter takes effect even if its result is discarded.
      *
      * @param calls not part of the API; the settings that result if every setter call takes effect
      */

@@ -5,8 +5,9 @@ import io.holdfast.functions.Function;
 import io.holdfast.runtime.Modes;
 
 /**
- * The settings of a source or a sink that is its own builder. The object that {@code build} returns shares them with the builder.
- * In Flink, that object keeps the settings as they were at the call, so a snapshot of those is kept too.
+ * The settings of a source or a sink that is its own builder. The object that {@code build} returns shares these settings with
+ * the builder. In Flink, later changes to the builder do not affect the built object, so {@code build} also takes a snapshot for
+ * jobs with Flink's semantics.
  */
 final class Settings<B extends MessageLite.Builder> {
     /** The settings at one moment. */

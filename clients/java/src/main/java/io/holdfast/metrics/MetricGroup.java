@@ -7,7 +7,10 @@ package io.holdfast.metrics;
  * <p>A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Further ones cause a warning, and are not reported.
  */
 public interface MetricGroup {
-    /** Returns a subgroup. Its name is the names of all enclosing groups and the given one, joined by dots. */
+    /**
+     * Returns a subgroup. The subgroup's name consists of the names of all enclosing groups followed by {@code name}, joined by
+     * dots.
+     */
     MetricGroup addGroup(String name);
 
     /** Returns the subgroup {@code key.value}. */

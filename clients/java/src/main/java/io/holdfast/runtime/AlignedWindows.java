@@ -56,8 +56,8 @@ final class AlignedWindows {
     }
 
     /**
-     * Returns the slice that contains the given time. If the UTC offset changes by whole slices, the repeated hour has two sets
-     * of slices.
+     * Returns the slice that contains the given time. When clocks are set back by a whole number of slices, each occurrence of
+     * the repeated hour gets its own slices.
      */
     TimeWindow slice(long time) {
         long shown = time + ahead(time) - offset;
@@ -81,7 +81,10 @@ final class AlignedWindows {
         return zone.getRules().getOffset(Instant.ofEpochMilli(time)).getTotalSeconds() * 1000L;
     }
 
-    /** Returns when the local clock first shows the start of a slice, or skips over it. */
+    /**
+     * Returns the instant at which the given slice starts: when the local clock first reaches or jumps past the slice's start
+     * time.
+     */
     private long begin(long index) {
         long shown = months == 0 ? index * step : LocalDate.of(0, 1, 1).plusMonths(index * months).toEpochDay() * DAY;
         LocalDateTime local = LocalDateTime.ofInstant(Instant.ofEpochMilli(shown + offset), ZoneOffset.UTC);

@@ -52,7 +52,7 @@ public final class AsyncCalls {
         }
     }
 
-    /** The longest single wait, after which the thread checks whether the stream has ended. */
+    /** The maximum time that the thread waits for an outcome before it checks whether the stream has ended. */
     private static final long LONGEST_WAIT = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final Task task;
@@ -77,8 +77,8 @@ public final class AsyncCalls {
     }
 
     /**
-     * Makes the calls, and emits their results in order. After a failure it starts no further call, but waits for the open ones:
-     * the node may send the batch again at once, and the calls in flight must not exceed the capacity.
+     * Makes the calls, and emits their results in order. After a failure, it starts no more calls but waits for those in flight.
+     * Otherwise, if the node resent the batch immediately, the old and new calls together could exceed the capacity.
      */
     void process(TypeInformation<?> type) throws Exception {
         List<Call> calls = new ArrayList<>();

@@ -25,7 +25,7 @@ public final class Batch {
     /** The index of the current key among the keys of the call, or -1 if there is none. */
     int key = -1;
     long timestamp = Long.MIN_VALUE;
-    /** The current value, if it is a string that would be encoded as the same bytes that it was read from. */
+    /** The current value, if it is a string that encodes back to exactly the bytes that it was read from. Otherwise null. */
     String text;
     private final ColumnReader recordKeys;
     private final ColumnReader rights;

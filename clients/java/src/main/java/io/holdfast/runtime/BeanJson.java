@@ -89,7 +89,7 @@ public final class BeanJson implements Serializable {
                         + "setters, and gives another result. Call env.enableFlinkSemantics() to get Flink's behaviour");
             }
         } catch (Exception e) {
-            compared = COMPARED; // Flink's schema fails for this class, so no program expects its result
+            compared = COMPARED; // Flink's schema fails for this class, so there is nothing to compare with
         }
     }
 }

@@ -39,7 +39,10 @@ final class ColumnReader {
     }
 
     private final Column column;
-    /** The column's data, or null until a row is read. For example, few functions look at their keys. */
+    /**
+     * The column's data, or null until a row is read. It is loaded lazily because some columns, such as the keys, are rarely
+     * read.
+     */
     private byte[] data;
     private int[] starts;
 

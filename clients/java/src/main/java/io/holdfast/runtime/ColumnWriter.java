@@ -33,7 +33,7 @@ final class ColumnWriter {
         return row.length;
     }
 
-    /** Returns the rows, and forgets them. */
+    /** Returns the collected rows as a column, and resets the writer. */
     Column take() {
         Column rows = column.setData(ByteString.copyFrom(data, 0, size)).build();
         column.clear();

@@ -7,7 +7,10 @@ package io.holdfast.runtime;
 public interface Copier {
     /** The remaining size budget of a copy. A copier that cannot copy a value reports that through this object. */
     final class Room {
-        /** Even with six bytes for each character, an encoded value of this size is within all limits. */
+        /**
+         * The size budget of one copy. Larger values are encoded instead of copied. A value of this size stays within all size
+         * limits when it is encoded, even at six bytes per character.
+         */
         private static final int BYTES = 256 << 10;
         private static final int DEPTH = 32;
         private static final int OBJECT_BYTES = 16;

@@ -22,7 +22,10 @@ import java.util.stream.StreamSupport;
 /** The addresses of the nodes and the settings for connecting to them, as in rule 1.1 of docs/protocol.md. */
 final class Endpoint {
     private static final String TLS = "HOLDFAST_TLS_";
-    /** How many bytes a node may send ahead. With a fixed window, gRPC sends no pings to measure the connection. */
+    /**
+     * The size of gRPC's flow-control window: how many unread bytes a node may send. With a fixed window, gRPC sends no pings to
+     * measure the connection.
+     */
     private static final int WINDOW_BYTES = 16 << 20;
 
     final Set<String> addresses = new java.util.concurrent.CopyOnWriteArraySet<>();
@@ -44,7 +47,7 @@ final class Endpoint {
         addresses.forEach(this::checkToken);
     }
 
-    /** Refuses to use an address at which others could read the token. */
+    /** Throws if the token would be sent to this address over a connection that others could read. */
     private void checkToken(String address) {
         boolean hasToken = variables.containsKey("HOLDFAST_TOKEN_FILE") || variables.containsKey("HOLDFAST_TOKEN");
         if (hasToken && !variables.containsKey(TLS + "CA_FILE") && !isLoopback(address) && !address.startsWith("unix:")) {
@@ -135,8 +138,8 @@ final class Endpoint {
     }
 
     /**
-     * Converts a key to PKCS #8 (RFC 5208), the only format that Java reads. That is an RSA or EC key preceded by its algorithm,
-     * which is taken from the certificate.
+     * Converts a key to PKCS #8 (RFC 5208), the only format that Java reads. In that format, the RSA or EC key is preceded by its
+     * algorithm. The algorithm is taken from the certificate.
      */
     static String pkcs8(String pem, byte[] chain) throws GeneralSecurityException {
         java.util.regex.Matcher older = Pattern.compile("-----BEGIN (?:RSA|EC) PRIVATE KEY-----([^-]+)-----END").matcher(pem);

@@ -13,13 +13,16 @@ import org.slf4j.helpers.MessageFormatter;
 
 /** Writes to the program's logging library, and keeps the newest lines from INFO up for the node. */
 final class ForwardingLogger extends LegacyAbstractLogger {
-    /** The node truncates a line to less than this length, and marks it as truncated. */
+    /**
+     * The maximum length of a forwarded line. It exceeds the node's own limit, so that the node notices a long line and marks it
+     * as truncated.
+     */
     private static final int LINE_LENGTH = 4097;
 
     private final Logger local;
     private final Queue<Log> lines;
 
-    /** {@code lines} is bounded, and safe for several threads. */
+    /** Creates a logger that adds its lines to {@code lines}, which must be bounded and thread-safe. */
     ForwardingLogger(String name, Queue<Log> lines) {
         this.name = name;
         this.lines = lines;

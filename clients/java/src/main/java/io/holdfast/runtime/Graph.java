@@ -25,9 +25,9 @@ public final class Graph {
     /** The parallelism that the program has given the job, or else 1. */
     public int parallelism = 1;
     final ExecutionConfig config;
-    /** The lines that functions have logged, until a report takes them. */
+    /** The lines that functions have logged and that have not been sent to the node yet. */
     final BlockingQueue<Log> logLines = new ArrayBlockingQueue<>(100);
-    /** Null until the graph is compiled. */
+    /** The job's modes, or null until the graph is compiled. */
     Modes modes;
     private final List<Node> nodes = new ArrayList<>();
     private final List<Node> heads = new ArrayList<>();
@@ -136,7 +136,8 @@ public final class Graph {
                 return false;
             }
         }
-        // Only one of the functions that may modify their input is fused, because with object reuse they would share the value.
+        // Of the functions that consume the same output and may modify it, fuse only one. With object reuse, they would share the
+        // value.
         boolean taken = in.from().links.stream().anyMatch(link -> link.next() != null && !serializes(link.next()));
         return !in.from().head.step.getFunction().getAssignsTimestamps() && (serializes(node) || !taken);
     }

@@ -5,7 +5,10 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Detects keys that are equal by {@code equals} but have different bytes, and so count as two keys. It remembers recent keys. */
+/**
+ * Detects keys that are equal by {@code equals} but have different bytes, and so count as two keys. It compares each key with
+ * recently seen keys.
+ */
 final class KeyWatch {
     private static final int REMEMBERED = 4096;
 

@@ -6,7 +6,7 @@ import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 import java.util.*;
 
-/** A list state. It is changed element by element, so that each has its own age. */
+/** A list state. It is changed element by element, so that each element expires separately. */
 final class KeyedList<T> extends KeyedState implements ListState<T> {
     private final TypeInformation<T> type;
     private final Map<Integer, List<byte[]>> lists = new HashMap<>();
@@ -50,7 +50,7 @@ final class KeyedList<T> extends KeyedState implements ListState<T> {
     @Override
     public void add(T value) throws IOException {
         byte[] element = type.encode(Objects.requireNonNull(value, "a list state cannot hold null"));
-        element = type.copier() == null ? element.clone() : element; // other encodings may return bytes that the function still has
+        element = type.copier() == null ? element.clone() : element; // the function could still modify the encoded bytes
         change(task.batch.key(), Operation.OPERATION_ADD, null, element);
         (lists.containsKey(task.batch.key()) ? lists : added).computeIfAbsent(task.batch.key(), any -> new ArrayList<>()).add(element);
     }

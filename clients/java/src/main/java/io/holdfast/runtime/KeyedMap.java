@@ -16,7 +16,8 @@ import java.util.*;
  */
 final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
     /**
-     * The known entries of a key's map. Until the whole map is loaded, an entry that is known to be missing has the value null.
+     * The entries of a key's map that have been fetched or written during this call. Until the whole map is loaded, an entry that
+     * is known to be missing has the value null.
      */
     private static final class Known {
         final Map<byte[], byte[]> entries;

@@ -6,7 +6,10 @@ import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.io.IOException;
 
-/** A value state. Only the last value of a key in a call goes into the answer, and only that one is encoded if it can be copied. */
+/**
+ * A value state. The answer to a call includes only the last value written for each key. If values can be copied, the earlier
+ * ones are never encoded.
+ */
 final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     private static final byte[] CLEARED = new byte[0];
     /** Stands for a value that was written and is not encoded yet. */

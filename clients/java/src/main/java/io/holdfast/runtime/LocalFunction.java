@@ -26,7 +26,10 @@ final class LocalFunction implements LocalRunner.LocalStep {
     Task task;
     private final LocalRunner runner;
     private final Node node;
-    /** The step whose watermark the function sees: a window function sees the watermark that fires its window. */
+    /**
+     * The index of the step whose watermark the function sees. For a window function, that is the window's step. Otherwise it is
+     * the function's own step.
+     */
     private final int timeOf;
     private final Map<List<Object>, List<Part>> states = new HashMap<>();
     private final TreeSet<Timer> eventTimers = new TreeSet<>(BY_TIME);
@@ -88,7 +91,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
                 .mapToLong(Timer::time).findFirst().orElse(Long.MAX_VALUE);
     }
 
-    /** Returns the highest watermark that has passed none of the records that wait for a key's timers. */
+    /** Returns a watermark just before the key's earliest waiting record, or Long.MAX_VALUE if no record is waiting. */
     private long watermarkBefore(ByteString key) {
         List<Waiting> rows = waiting.getOrDefault(key, List.of());
         return rows.isEmpty() ? Long.MAX_VALUE : rows.get(0).row.time() - 1;
@@ -122,7 +125,8 @@ final class LocalFunction implements LocalRunner.LocalStep {
     }
 
     /**
-     * Calls the function under its policy, and returns null if the record is skipped. A retry adds up its pauses without waiting.
+     * Calls the function under its policy, and returns null if the record is skipped. Retries do not actually sleep, but their
+     * pauses count toward the timeout.
      */
     private Answer attempt(Call.Builder call) throws Exception {
         long waited = 0;

@@ -9,7 +9,7 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
     private static final class Kept {
         final LocalRunner.Row row;
         final long until;
-        /** For a left record, the stamps of its pairs, which may be null. */
+        /** For a left record, maps each right record that it was joined with to the stamp of that pair. A stamp may be null. */
         final Map<Kept, LocalLabel.Stamp> pairs = new HashMap<>();
         /** For a left record, the watermark at which it is emitted without a partner, and the stamp of that result. */
         long due;
@@ -49,8 +49,8 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
         Kept mine = new Kept(row, runner.strict || provisional ? until : lastPartner);
         mine.due = runner.strict ? until : lastPartner;
         if (mine.due <= runner.watermarks[index] && !runner.strict && !provisional) {
-            // The record's partner is probably in the same backlog, so the record waits as long as one at the current watermark
-            // would.
+            // The record's partner is probably in the same backlog. So delay the unmatched result as if the record's time were
+            // the current watermark.
             mine.due = runner.watermarks[index] + Math.max(join.getUpperMs(), 1);
         }
         (argument == 0 ? lefts : rights).add(mine);

@@ -3,8 +3,9 @@ package io.holdfast.runtime;
 import java.util.List;
 
 /**
- * Marks a record of a {@link LocalRunner} that derives from a provisional or revised result. A test sends no withdrawals.
- * Instead, a step that keeps a record checks its stamp, which is null unless the record can be withdrawn.
+ * Marks a record of a {@link LocalRunner} that derives from a provisional or revised result. The runner does not send withdrawals
+ * between steps. Instead, a step that stores a record checks the record's stamp to see whether it has been withdrawn. The stamp
+ * is null for a record that cannot be withdrawn.
  */
 record LocalLabel(Stamp stamp, boolean revision) {
     static final LocalLabel PLAIN = new LocalLabel(null, false);
@@ -19,7 +20,7 @@ record LocalLabel(Stamp stamp, boolean revision) {
             this.replaces = replaces;
         }
 
-        /** Withdraws the results that this result replaces. */
+        /** Withdraws the earlier results that this result replaces. */
         void takeOver() {
             replaces.forEach(old -> old.withdrawn = true);
         }

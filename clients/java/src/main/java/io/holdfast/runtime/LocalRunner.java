@@ -14,7 +14,10 @@ import java.util.stream.IntStream;
 
 /** Runs a plan for a test as a node would, in memory and one record at a time. */
 public final class LocalRunner {
-    /** A record between steps. Only the result of a window has a window and perhaps a revision, and only a pair has a right side. */
+    /**
+     * A record between steps. {@code window} and {@code revision} are set only for window results, and {@code right} only for
+     * joined pairs.
+     */
     record Row(ByteString key, byte[] value, long time, TimeWindow window, byte[] right, Revision revision, LocalLabel label) {
         Row(ByteString key, byte[] value, long time) {
             this(key, value, time, null, null, null, LocalLabel.PLAIN);
@@ -49,7 +52,9 @@ public final class LocalRunner {
     boolean risen;
     /** The label of the record that a function is processing. */
     LocalLabel label = LocalLabel.PLAIN;
-    /** Set if the current record has changed state or taken several paths, which only a node can undo. */
+    /**
+     * Set if the current record has changed state or gone to several steps. Unlike a node, this runner cannot undo such effects.
+     */
     boolean hasEffects;
     private final Map<Integer, LocalStep> running = new TreeMap<>();
     private final List<LocalFunction> functions = new ArrayList<>();
@@ -140,7 +145,7 @@ public final class LocalRunner {
         advance(Long.MIN_VALUE, Long.MIN_VALUE, clock);
     }
 
-    /** Moves the watermark, data time and the clock, none of which goes back. */
+    /** Advances the watermark, data time and the clock. None of them ever moves backward. */
     public void advance(long watermark, long dataTime, long now) throws Exception {
         if (strict && dataTime < watermark) {
             throw new IllegalStateException("in strict time, only records move event time: use watermark(time)");

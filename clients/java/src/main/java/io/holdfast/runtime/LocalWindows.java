@@ -179,8 +179,8 @@ final class LocalWindows implements LocalRunner.LocalStep {
     }
 
     /**
-     * Returns records in the order in which a node passes them. Accumulators get them in order of arrival, one slice of time
-     * after another.
+     * Returns records in the order in which a node passes them. For accumulators, that is slice by slice, and in order of arrival
+     * within each slice.
      */
     private List<LocalRunner.Row> ordered(List<LocalRunner.Row> rows) {
         if (!step.getWindow().hasFold()) {

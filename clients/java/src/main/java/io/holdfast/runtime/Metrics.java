@@ -123,7 +123,7 @@ final class Metrics {
     private final AtomicInteger ofTask;
     private volatile boolean truncated;
 
-    /** {@code ofTask} counts the metrics of all functions of the task. */
+    /** Creates an empty set of metrics. {@code ofTask} counts the metrics of all functions of the task. */
     Metrics(AtomicInteger ofTask) {
         this.ofTask = ofTask;
     }

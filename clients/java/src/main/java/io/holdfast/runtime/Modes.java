@@ -37,8 +37,8 @@ public record Modes(boolean flink, boolean objectReuse, boolean strictTime) {
     }
 
     /**
-     * Chooses between a class's released behaviour and the behaviour of Flink's class with the same name. It warns if the two
-     * differ in a job without Flink's semantics.
+     * Returns {@code inFlink} in a job with Flink's semantics, and {@code released} otherwise. {@code released} is the behaviour
+     * of earlier releases. If it is chosen and differs from Flink's, the method logs {@code difference} as a warning.
      */
     public <T> T choose(T released, T inFlink, String difference) {
         if (!flink && !released.equals(inFlink)) {

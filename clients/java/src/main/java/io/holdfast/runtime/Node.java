@@ -54,9 +54,9 @@ public final class Node {
     public WindowAccumulators.Spec accumulators;
     /** For a function whose input is lists of a window's values, the type of those values. Otherwise null. */
     public TypeInformation<?> elements;
-    /** The settings of an asynchronous function; else null. */
+    /** The settings of an asynchronous function, or null for other nodes. */
     public AsyncCalls.Spec async;
-    /** The function of a sink of committed output; else null. */
+    /** The function of a sink of committed output, or null for other nodes. */
     public CommittedSink<?> committed;
     /** For a program-defined source, a node outside the plan that holds the source's function and value type. Otherwise null. */
     Node source;
@@ -76,8 +76,8 @@ public final class Node {
     Object function;
     List<Logic<?, ?, ?>> logic;
     /**
-     * The first node of this node's step, the index of that step and, if this node is the first, the number of the step's
-     * outputs.
+     * The first node of this node's step. The next two fields hold the index of that step and, in a first node, the number of the
+     * step's outputs.
      */
     Node head = this;
     int index;
@@ -87,7 +87,7 @@ public final class Node {
     TypeInformation<?> attachedKeys;
     /** The node that holds the uid and the name of this node's operator. */
     private Node owner = this;
-    /** Set if this node's output is the output of that operator. */
+    /** Set if this node produces the output of the operator in {@code owner}. */
     private boolean emits = true;
     private final String callSite = Program.callSite();
 
@@ -104,13 +104,16 @@ public final class Node {
         return this;
     }
 
-    /** Notes that this node is part of another node's operator, and whether its output is that operator's output. */
+    /**
+     * Marks this node as part of another node's operator. {@code emitsForIt} says whether this node produces that operator's
+     * output.
+     */
     public void partOf(Node operator, boolean emitsForIt) {
         if (operator != this) {
             owner = operator;
             emits = emitsForIt;
             if (emits && input() != null && input().from.owner == operator) {
-                input().from.emits = false; // it only decodes for this node
+                input().from.emits = false; // the previous node only decodes for this one
             }
         }
     }
@@ -154,7 +157,7 @@ public final class Node {
         }
     }
 
-    /** Reports whether this node's policy is a retry that does not cover the exception. */
+    /** Reports whether this node's policy is a retry policy that does not apply to the given exception. */
     boolean declines(Throwable thrown) {
         Policy applying = policy != null ? policy : graph.policy;
         return applying != null && applying.declines(thrown);

@@ -11,10 +11,12 @@ import java.util.stream.Stream;
  * @param retried the exceptions that cause a retry; empty means all exceptions
  */
 public record Policy(RecordErrors declared, List<Class<?>> retried) {
-    /** Limits the search through causes, because a chain of causes may be cyclic. */
+    /**
+     * The maximum number of an exception's causes that are examined. A limit is needed because a chain of causes may be cyclic.
+     */
     private static final int MOST_CAUSES = 32;
 
-    /** Reports whether this is a retry that does not cover the exception. */
+    /** Reports whether this is a retry policy that does not apply to the given exception. */
     boolean declines(Throwable thrown) {
         return !retried.isEmpty() && Stream.iterate(thrown, Objects::nonNull, Throwable::getCause).limit(MOST_CAUSES)
                 .noneMatch(cause -> retried.stream().anyMatch(type -> type.isInstance(cause)));

@@ -26,12 +26,15 @@ final class Port {
     private final ColumnWriter keys = new ColumnWriter();
     private final ColumnWriter topics = new ColumnWriter();
     private final ColumnWriter headers = new ColumnWriter();
-    /** The copier for values that may stay in the program, or else null. */
+    /**
+     * The copier for values that can stay in the program instead of being sent to the node. It is null if the values must be
+     * sent.
+     */
     private final Copier copier;
     private final KeyWatch watch = new KeyWatch();
     private int count;
     /**
-     * The number of leading rows whose values equal those of the input records that caused them. If that holds for all rows, the
+     * The number of rows, counted from the first, whose value is identical to the input value. If all rows are unchanged, the
      * answer omits the values.
      */
     private int unchanged;
@@ -99,7 +102,7 @@ final class Port {
         if (keyType != null) {
             keys.add(keyBytes);
         }
-        return (int) size; // a kept value counts too, because it may have to be sent after all
+        return (int) size; // a value that stays in the program counts too, because it may have to be sent later
     }
 
     private int addForSink(ProducerRecord<?, ?> record) throws IOException {

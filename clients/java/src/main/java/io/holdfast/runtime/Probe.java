@@ -16,7 +16,10 @@ import java.util.concurrent.atomic.AtomicInteger;
  */
 final class Probe {
     static final int IDLE = -1;
-    /** The node truncates a sample to less than this length, and marks it as truncated. */
+    /**
+     * The maximum length of a sample. It exceeds the node's own limit, so that the node notices a long sample and marks it as
+     * truncated.
+     */
     private static final int TEXT_LENGTH = 1025;
     private static final int DEPTH = 3;
 
@@ -31,7 +34,7 @@ final class Probe {
         }
     }
 
-    /** How many more samples the current call wants, by name. It is null while nobody peeks. */
+    /** For each peeked name, how many more samples to take in the current call. It is null while nobody peeks. */
     Map<String, Integer> peeks;
     private final List<Sample> samples = new ArrayList<>();
     private final List<Measured> functions = new CopyOnWriteArrayList<>();

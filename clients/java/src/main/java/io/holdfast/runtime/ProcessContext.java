@@ -14,7 +14,7 @@ import java.io.UncheckedIOException;
 
 /** The context that a process function gets with the current value or timer. */
 final class ProcessContext extends AbstractProcessFunction<Object, Object>.OnTimerContext implements TimerService {
-    /** Contexts are inner classes of functions only so that they have their type arguments. */
+    /** A dummy enclosing instance. The context classes are inner classes of functions only to inherit their type arguments. */
     private static final AbstractProcessFunction<Object, Object> OUTER = new AbstractProcessFunction<>() {};
 
     private final Task task;

@@ -6,14 +6,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The values that wait in the program for a later step of the same attempt, while the node has only references to them (rule S20).
- * All tasks of an attempt share one instance, and one thread.
+ * Stores values that a later step of the same attempt will read. The values stay in the program, and the node gets only
+ * references to them (rule S20). All tasks of an attempt share one instance, and one thread.
  */
 final class References {
     /** A reference is this byte, which never starts JSON or a tag, followed by a three-byte index. */
     private static final byte MARK = -1;
     static final int BYTES = 4;
-    /** Beyond this many bytes, the values of a round are encoded, so that the node's memory limits apply to them. */
+    /**
+     * The maximum total size of the values that are stored for one round. Further values are encoded and sent, so that the node's
+     * memory limits apply to them.
+     */
     private static final int ROUND_BYTES = 32 << 20;
     private static final int VALUE_OVERHEAD = 32;
 

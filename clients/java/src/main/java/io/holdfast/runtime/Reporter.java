@@ -8,9 +8,12 @@ import java.util.Map;
 import java.util.concurrent.*;
 import java.util.function.Consumer;
 
-/** Samples the tasks of one stream, and answers the node's requests for reports. It has a thread, because gauges are user code. */
+/**
+ * Samples the tasks of one stream, and answers the node's requests for reports. It runs in its own thread, because gauges are
+ * user code.
+ */
 final class Reporter {
-    /** A prime number, so that sampling does not keep step with timers of user code. */
+    /** The sampling interval. It is a prime number, so that sampling does not fall into step with timers in user code. */
     private static final int SAMPLE_EVERY_MS = 23;
 
     /** The probes, keyed by instance number. */

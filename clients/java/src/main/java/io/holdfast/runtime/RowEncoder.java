@@ -36,7 +36,8 @@ public final class RowEncoder {
 
     private void apply(Change<?> change, Collector<ProducerRecord<byte[], byte[]>> out) throws IOException {
         byte[] row = ChangeRows.after(change);
-        // The former row comes first, since the program may have converted the rows and with them the key.
+        // Prefer the key in the former row to the change's own key, because the program may have converted the rows and their
+        // key.
         byte[] formerKey = keyIn(ChangeRows.before(change));
         if (row == null) {
             if (formerKey != null && change.key() != null && hasOnlyFillers(ChangeRows.before(change), Rows.write(change.key()))) {
@@ -58,8 +59,8 @@ public final class RowEncoder {
     }
 
     /**
-     * Reports whether the change's own key lacks a column of the sink's key, and all other columns of the deleted row are
-     * fillers.
+     * Reports whether a deleted row has no real values for the sink's key. That is so if the change's own key lacks a column of
+     * the sink's key, and all other columns hold Debezium's placeholders.
      */
     private boolean hasOnlyFillers(byte[] row, byte[] ownKey) throws IOException {
         if (ownKey[0] != '{' || keyIn(ownKey) != null) {

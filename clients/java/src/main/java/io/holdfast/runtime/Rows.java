@@ -57,7 +57,7 @@ public final class Rows {
         }
     }
 
-    /** Jackson would read 128 to 255 as negative bytes. */
+    /** Rejects the numbers 128 to 255 for a byte field. Jackson would read them as negative bytes. */
     private static final class SignedBytes extends com.fasterxml.jackson.databind.deser.std.NumberDeserializers.ByteDeserializer {
         SignedBytes(Class<Byte> type, Byte ofNull) {
             super(type, ofNull);
@@ -71,7 +71,10 @@ public final class Rows {
     }
 
     static final String NULL = "null";
-    /** The nodes reject longer decimals, so their zeros are not worth writing. */
+    /**
+     * The largest scale at which a decimal is written without an exponent. The nodes reject longer decimals, so writing out all
+     * their zeros would be wasted work.
+     */
     private static final int DECIMAL_DIGITS = 1_000;
 
     static final ObjectMapper MAPPER = JsonMapper.builder()

@@ -2,7 +2,7 @@ package io.holdfast.runtime;
 
 import io.holdfast.kafka.SerializationSchema;
 
-/** The newest argument of each setter of a builder of record schemas. All copies of one builder share it. */
+/** The last argument passed to each setter of a record schema's builder. All copies of one builder share this object. */
 public final class SchemaCalls {
     public String topic;
     public SerializationSchema<?> keys;

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 public final class Shape {
     private static final Set<Class<?>> SCALARS = Set.of(String.class, Long.class, Integer.class, Short.class, Byte.class, Double.class,
             Float.class, Boolean.class, Character.class, java.math.BigDecimal.class, java.math.BigInteger.class, UUID.class);
-    /** The fields of these JDK classes are only caches, and are not part of the content. */
+    /** JDK classes whose fields are only caches, and so are not part of a value's content. */
     private static final Set<Class<?>> CACHES_ONLY = Set.of(AbstractList.class, AbstractMap.class);
     private static final ClassValue<Shape> OF_CLASSES = new ClassValue<>() {
         @Override

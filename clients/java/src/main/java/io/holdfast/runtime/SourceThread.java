@@ -12,18 +12,25 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Runs one instance of a SourceFunction, and cuts its output into pages. A page's cursor is a list: the number of instances, and then
- * the name and the content of each operator state. The checkpoint lock is always taken before {@link #monitor}.
+ * Runs one instance of a SourceFunction, and cuts its output into pages. A page's cursor is a list that holds the number of
+ * instances, followed by the name and the content of each operator state. The checkpoint lock is always taken before {@link
+ * #monitor}.
  */
 final class SourceThread implements SourceFunction.SourceContext<Object> {
     private record Emitted(byte[] value, long timestamp) {}
 
     private static final int PAGE_BYTES = 1 << 20;
-    /** The size limit of a page. A page grows beyond its usual size until a poll gets the checkpoint lock. */
+    /**
+     * The size of a page at which the source fails. A page can outgrow its usual size, because it cannot end until a poll gets
+     * the checkpoint lock.
+     */
     private static final int MOST_PAGE_BYTES = 64 << 20;
     private static final int VALUE_OVERHEAD = 48;
     private static final int CURSOR_BYTES = 2 << 10;
-    /** An empty page says that the source has caught up, so the first empty page is sent only after this much silence. */
+    /**
+     * How long the source must emit nothing before the first empty page is sent. An empty page tells the node that the source has
+     * caught up.
+     */
     private static final int SILENCE_MS = 1_000;
     private static final int IDLE_POLL_MS = 10;
     private static final int CANCEL_MS = 3_000;

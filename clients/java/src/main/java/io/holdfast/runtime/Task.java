@@ -18,7 +18,10 @@ import java.util.stream.Stream;
 
 /** One instance of a step's functions, from OPEN to CLOSE. It takes one call at a time. */
 final class Task {
-    /** Above this size an answer continues in a new message. One more row or value still fits the limits of rule S1. */
+    /**
+     * The size above which an answer is continued in a new message. It leaves room for one more row or value within the limits of
+     * rule S1.
+     */
     private static final int PART_BYTES = 960 << 10;
     static final int ROW_BYTES = 3 << 20;
     /** The maximum size of a state value. The node checks the lower limits of some backends and kinds of state. */
@@ -55,7 +58,7 @@ final class Task {
     private final SourceReader source;
     private int size;
 
-    /** Creates a task. Without a receiver for its answers, it only finds out which states the function has. */
+    /** Creates a task. If {@code answers} is null, the task only finds out which states the function has. */
     Task(Node node, Open open, References references, Consumer<Answer> answers) {
         this.references = references;
         this.node = node;
@@ -69,8 +72,8 @@ final class Task {
     }
 
     /**
-     * Returns the type of an argument. Only the program's own output can have references, and other bytes must not be mistaken
-     * for one.
+     * Returns the type of an argument. The type accepts references only if the argument is the program's own output, so that
+     * other bytes are never mistaken for a reference.
      */
     private TypeInformation<?> typeOf(Node.Argument argument) {
         if (node.elements != null) {
@@ -94,7 +97,7 @@ final class Task {
         node.declare(f -> f.setSnapshots(node.function instanceof CheckpointedFunction));
     }
 
-    /** Returns a task with an open copy of a function that the node does not call itself. */
+    /** Creates and opens a task for a function that the client calls itself, rather than at the request of a cluster node. */
     static Task opened(Node node, Open open) throws Exception {
         Task task = new Task(node, open, new References(), answer -> { });
         try {
@@ -255,7 +258,9 @@ final class Task {
         return reply;
     }
 
-    /** Counts a row of the answer, and sends a part of an answer that has become large. */
+    /**
+     * Adds a row's size to the size of the current answer. If the answer has become too large, sends the rows collected so far.
+     */
     void grew(int bytes) {
         size += bytes + ROW_OVERHEAD;
         if (size > PART_BYTES) {

@@ -8,7 +8,7 @@ import java.util.*;
 
 /**
  * Assigns watermark strategies to sources. A program may assign timestamps anywhere after stateless functions, but only the
- * source generates watermarks. The source uses a single strategy, and timestamps that are assigned in its own subtasks.
+ * source generates watermarks. A source can have only one strategy, and its timestamps must be assigned in its own subtasks.
  */
 public final class Timing {
     /** The strategies that a source has been given so far. */
@@ -20,7 +20,10 @@ public final class Timing {
 
     private final Graph graph;
     private final Map<Node, Told> sources = new HashMap<>();
-    /** The nodes that have been copied for another strategy. They are left out if nothing else takes their output. */
+    /**
+     * The nodes that have been copied for another strategy. Such a node is removed from the graph if nothing else consumes its
+     * output.
+     */
     private final Set<Node> copied = new HashSet<>();
 
     Timing(Graph graph) {
@@ -70,8 +73,8 @@ public final class Timing {
     }
 
     /**
-     * Copies the path from the source to a node. It keeps only the last assigner on that path, or none if another assigner
-     * follows.
+     * Copies the path from the source to a node. The copy keeps only the last timestamp assigner on that path, or none if {@code
+     * assignerFollows} is set.
      */
     private Node copy(Node node, boolean assignerFollows, String suffix) {
         copied.add(node);

@@ -5,8 +5,8 @@ import java.time.Duration;
 import java.util.function.UnaryOperator;
 
 /**
- * Says how long the values of a state live, by the clock of the nodes. Its setters return copies. As in Flink, they change
- * the builder itself if the variable has the type {@code StateTtlConfig.Builder}, or if the job uses Flink's semantics.
+ * Says how long the values of a state live, by the clock of the nodes. Its setters return copies. However, as in Flink, they
+ * modify the builder in place if the variable has the type {@code StateTtlConfig.Builder}, or if the job uses Flink's semantics.
  */
 public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuilder {
     /** Says which accesses restart the time to live of a value. */

@@ -11,9 +11,9 @@ import java.time.Duration;
  */
 public interface TtlBuilder {
     /**
-     * Builds a {@link StateTtlConfig}, and modifies itself in place, as Flink's builder does. Its methods take an {@code Enum},
-     * so that the methods of StateTtlConfig, which return copies, overload them. The declared type of a variable chooses between
-     * the two.
+     * Builds a {@link StateTtlConfig}, and modifies itself in place, as Flink's builder does. The subclass StateTtlConfig has
+     * methods of the same names that return copies. The methods here take an {@code Enum}, so that the subclass overloads them
+     * instead of overriding them. A variable's declared type then determines which method is called.
      */
     class Builder {
         /**

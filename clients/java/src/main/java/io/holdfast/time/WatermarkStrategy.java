@@ -12,8 +12,8 @@ import java.time.Duration;
  */
 public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampAssigner<T> assigner) {
     /**
-     * Returns the strategy for jobs without event time. If the job has windows or timers after all, records may be 5 seconds
-     * late.
+     * Returns the strategy for jobs without event time. If the job does use windows or timers, records may be up to 5 seconds out
+     * of order.
      */
     public static <T> WatermarkStrategy<T> noWatermarks() {
         return new WatermarkStrategy<>(null, null);

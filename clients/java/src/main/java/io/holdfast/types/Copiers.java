@@ -23,7 +23,10 @@ final class Copiers {
     static final Copier REFUSES = (value, room) -> room.refuse();
     static final Copier SAME = (value, room) -> value;
     private static final Copier TEXT = (value, room) -> room.take(((String) value).length()) ? value : null;
-    /** Jackson refuses to read numbers with more than 1,000 digits. */
+    /**
+     * The size, in bits, at which a big number is no longer copied. Jackson refuses to read numbers with more than 1,000 digits,
+     * so such values must go through the encoding.
+     */
     private static final int NUMBER_BITS = 1024;
     private static final int MOST_FIELDS = 256;
     private static final MethodHandles.Lookup LOOKUP = MethodHandles.lookup();
@@ -58,7 +61,7 @@ final class Copiers {
             return collection(HashSet.class, HashSet::new, make(declared.getContentType()));
         } else if ((type == Map.class || type == HashMap.class) && Plain.MAP_KEYS.contains(declared.getKeyType().getRawClass())) {
             Copier contents = make(declared.getContentType());
-            // Jackson refuses to read long names.
+            // Refuse to copy long keys, because Jackson refuses to read long names.
             Copier keys = declared.getKeyType().hasRawClass(String.class)
                     ? (key, room) -> ((String) key).length() < NUMBER_BITS ? TEXT.copy(key, room) : room.refuse() : SAME;
             return type == Map.class ? map(LinkedHashMap.class, LinkedHashMap::new, keys, contents)

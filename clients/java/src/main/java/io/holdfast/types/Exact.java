@@ -76,7 +76,10 @@ final class Exact {
         return Arrays.asList(value instanceof Collection<?> all ? all.toArray() : (Object[]) value);
     }
 
-    /** Reports whether an instance of a JDK class that has no {@code equals} can be compared by its text. */
+    /**
+     * Reports whether a value can be compared by the result of its {@code toString}. This is for JDK classes that have no {@code
+     * equals}.
+     */
     static boolean printsItsContent(Object value) {
         return value instanceof Number || value instanceof CharSequence || value instanceof java.util.regex.Pattern
                 || value instanceof java.util.concurrent.atomic.AtomicBoolean;

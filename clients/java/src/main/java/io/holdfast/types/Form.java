@@ -6,6 +6,6 @@ enum Form {
     EXACT,
     /** Writes plain JSON and warns: for keys, whose bytes must never change, and for other programs. */
     PLAIN,
-    /** Writes plain JSON without checking the value, and rejects a value whose class does not determine its whole type. */
+    /** Writes plain JSON without checking the value, and rejects a value whose full type cannot be derived from its class. */
     UNCHECKED
 }

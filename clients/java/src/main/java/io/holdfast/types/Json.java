@@ -151,8 +151,8 @@ final class Json {
     }
 
     /**
-     * Writes the exact form. The plain fields of an object follow that form, so that other languages and older releases still
-     * find them.
+     * Writes a value in the {@link Exact} encoding. For an object, the plain JSON fields are appended too, so that other
+     * languages and older releases still find them.
      */
     private static byte[] marked(Object value, byte[] json) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();

@@ -23,7 +23,10 @@ final class JsonText {
     static final Unusual UNUSUAL = new Unusual();
     private static final VarHandle WORD = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
     private static final long EACH = 0x0101010101010101L;
-    /** These three limits are far below Jackson's. */
+    /**
+     * Limits on the nesting depth, and on the size of names and strings. JSON that exceeds them is left to Jackson, whose own
+     * limits are far higher.
+     */
     private static final int DEPTH = 32;
     private static final int NAME_BYTES = 256;
     private static final int TEXT_BYTES = 1 << 20;
@@ -40,7 +43,7 @@ final class JsonText {
     private int at;
     private final int end;
     private int depth;
-    /** The digits that were read since this field was last set to 0, as a number. */
+    /** Accumulates the digits of the number that is being read. */
     private long digits;
 
     /** Creates an instance that reads JSON. */

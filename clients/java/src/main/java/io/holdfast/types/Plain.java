@@ -24,7 +24,7 @@ final class Plain {
             OffsetDateTime.class, Duration.class, Period.class);
     static final Set<Class<?>> MAP_KEYS = Set.of(String.class, Long.class, Integer.class, UUID.class);
 
-    /** The tests of the classes that are being examined, for recursive classes. */
+    /** The tests that are still being built, by class. They end the recursion for classes that contain themselves. */
     private final Map<JavaType, Predicate<Object>> begun = new HashMap<>();
 
     private Plain() {}

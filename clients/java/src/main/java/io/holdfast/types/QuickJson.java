@@ -52,12 +52,15 @@ final class QuickJson {
             String.class, new Codec(JsonText::readString, (out, value) -> out.writeString((String) value)));
     private static final MethodHandles.Lookup LOOKUP = MethodHandles.lookup();
     private static final int NESTING = 8;
-    /** Giving up costs time, so this many values go straight to Jackson afterwards. */
+    /** The number of values that go straight to Jackson after this codec has given up on one. Trying and giving up costs time. */
     private static final int PAUSE = 4;
 
     /** The codec, or null for a type that only Jackson handles. */
     private final Codec codec;
-    /** These three are only hints, so threads may race for them. */
+    /**
+     * The number of reads that still go straight to Jackson. This field and the next two are only hints, so data races on them
+     * are harmless.
+     */
     private int readPause;
     private int writePause;
     private int capacity = 64;
@@ -142,7 +145,7 @@ final class QuickJson {
             }
             return all;
         }, (out, value) -> {
-            require(value.getClass().getClassLoader() == null); // a list of the program may have annotations
+            require(value.getClass().getClassLoader() == null); // a program's own list class may have annotations
             out.writeBegin('[');
             int count = 0;
             for (Object each : (List<?>) value) {

@@ -37,8 +37,8 @@ public final class TypeInformation<T> {
     /** The encoder for each {@link Form}, or null if each value has only one form. */
     private final FormEncoder<T> forms;
     /**
-     * A decoder that reads every form. It is not the default, since bytes from outside the job must not choose which classes are
-     * instantiated.
+     * A decoder that reads every {@link Form}. It is not the default, because bytes from outside the job must not be able to
+     * choose which classes are instantiated.
      */
     private final Decoder<T> exactDecoder;
     private final Copier copier;
@@ -184,7 +184,7 @@ public final class TypeInformation<T> {
         return in(Form.PLAIN);
     }
 
-    /** Returns the encoding that never adds to plain JSON and never warns. Use it to find out what plain JSON can hold. */
+    /** Returns the encoding that always writes plain JSON and never warns. Use it to find out what plain JSON can hold. */
     public TypeInformation<T> asUnchecked() {
         return in(Form.UNCHECKED);
     }
