@@ -51,7 +51,7 @@ func CheckSubject(subject string) error {
 	case !named && subject != ClusterSubject:
 		return fmt.Errorf("a quota is for job:NAME, user:NAME or cluster, not for %s", Quote(subject))
 	case name != eachName && strings.HasSuffix(name, eachName):
-		return fmt.Errorf("a quota names one %s, or each of them with %s:*; patterns such as %s are not supported", kind, kind, Quote(name))
+		return fmt.Errorf("a quota names one %s, or all of that kind with %s:*; patterns such as %s are not supported", kind, kind, Quote(name))
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	}
 	switch own := n.ClusterID(); {
 	case h.NodeID == n.ID():
-		return nil, fmt.Errorf("%w: that is this agent's own address", ErrWrongNode)
+		return nil, fmt.Errorf("%w: the address to join is this agent's own address", ErrWrongNode)
 	case h.ClusterID == "":
 		return nil, fmt.Errorf("%w: the node at that address is %s, which belongs to no cluster yet", ErrNotMember, h.Name)
 	case own != "" && own != h.ClusterID:

@@ -70,7 +70,7 @@ func TestPeerPort_BadPeers(t *testing.T) {
 			"correct the address if it leads to the wrong node; to change its cluster, a node needs an empty data directory and --join", ErrWrongCluster},
 		{"another node", stranger, home, kindRPC, stranger.ID(), "raftstore: another node answers at this address: node HOME (home) answers here, not " + stranger.ID() +
 			": a node that lost its data directory is a new member", ErrWrongNode},
-		{"an unknown kind", stranger, home, connKind(77), "", "raftstore: bad handshake: refused with code 5: connection kind 77 is not known", ErrHandshake},
+		{"an unknown kind", stranger, home, connKind(77), "", "raftstore: bad handshake: the connection was refused with code 5: connection kind 77 is not known", ErrHandshake},
 		{"a dialer of an older build", old, home, kindRaft, "", "raftstore: peer refuses the connection: " + supported, errRefusedVersion},
 		{"an acceptor of an older build", home, old, kindRaft, "", "raftstore: peer refuses the connection: " + supported, errRefusedVersion},
 		{"a node that was removed", home, removed, kindRaft, "", "raftstore: node was removed from the cluster: node " + removed.ID() + " (removed) was removed from cluster " + removed.ClusterID() +

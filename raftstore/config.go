@@ -186,7 +186,7 @@ func (c Config) validate() error {
 		errs = append(errs, errors.New("field Agent needs Join"))
 	}
 	if len(c.InitialCluster) > maxInitialMembers {
-		errs = append(errs, fmt.Errorf("InitialCluster has %d members, at most %d are allowed", len(c.InitialCluster), maxInitialMembers))
+		errs = append(errs, fmt.Errorf("InitialCluster has %d members, but at most %d are allowed", len(c.InitialCluster), maxInitialMembers))
 	}
 	errs = append(errs, c.validateInitialCluster()...)
 	if len(errs) == 0 {
@@ -217,7 +217,7 @@ func (c Config) validateInitialCluster() []error {
 	names, addresses := map[string]bool{}, map[string]bool{}
 	for _, m := range c.InitialCluster {
 		if m.Name == "" || m.Address == "" || strings.ContainsAny(m.Name+m.Address, "=,@ \n") || len(m.Name)+len(m.Address) > 256 {
-			errs = append(errs, fmt.Errorf("InitialCluster member %q at %q: name and address must be set, short and free of '=', ',', '@' and spaces", m.Name, m.Address))
+			errs = append(errs, fmt.Errorf("InitialCluster member %q at %q: name and address must be set and short, and must not contain '=', ',', '@' or spaces", m.Name, m.Address))
 		}
 		if names[m.Name] || addresses[m.Address] {
 			errs = append(errs, fmt.Errorf("InitialCluster member %q at %q appears twice", m.Name, m.Address))

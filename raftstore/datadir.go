@@ -101,7 +101,7 @@ func lockDir(path string) (*os.File, error) {
 	}
 	_ = f.Close()
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		return nil, fmt.Errorf("%w: %s: stop it, or give another directory", ErrDataDirLocked, path)
+		return nil, fmt.Errorf("%w: %s: stop that process, or give another directory", ErrDataDirLocked, path)
 	}
 	return nil, fmt.Errorf("raftstore: lock data directory %s: %w", path, err)
 }

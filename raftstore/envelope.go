@@ -34,7 +34,7 @@ func encodeEnvelope(cmdType uint32, payload []byte) ([]byte, error) {
 		return nil, ErrInvalidCommand
 	}
 	if len(payload) > MaxRarePayload {
-		return nil, fmt.Errorf("%w: type %d has %d bytes, at most %d are allowed", ErrCommandTooLarge, cmdType, len(payload), MaxRarePayload)
+		return nil, fmt.Errorf("%w: a command of type %d has %d bytes, but at most %d are allowed", ErrCommandTooLarge, cmdType, len(payload), MaxRarePayload)
 	}
 	buf := make([]byte, envelopeHeader+len(payload))
 	buf[0] = envelopeVersion

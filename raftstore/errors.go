@@ -91,7 +91,7 @@ var (
 	// ErrRole: a voter cannot become an agent, nor an agent a voter.
 	ErrRole = errors.New("raftstore: an agent is never a voter")
 	// ErrNameTaken: a running member already uses the name, the address or the id of a new agent.
-	ErrNameTaken = errors.New("raftstore: another member has this place")
+	ErrNameTaken = errors.New("raftstore: another member has this name, address or id")
 	// ErrUnknownMember: no member has this id.
 	ErrUnknownMember = errors.New("raftstore: no such member")
 	// ErrBadSnapshot: a snapshot is damaged, cut short or of an unknown format.

@@ -108,7 +108,7 @@ func readRecords(br *bufio.Reader, sizes map[string]uint64) ([]*internalv1.Recor
 			return nil, noEOF(err)
 		}
 		if size > maxRecordBytes {
-			return nil, fmt.Errorf("a record of %d bytes, at most %d are allowed", size, maxRecordBytes)
+			return nil, fmt.Errorf("a record has %d bytes, but at most %d are allowed", size, maxRecordBytes)
 		}
 		b, err := io.ReadAll(io.LimitReader(br, int64(size)))
 		if err != nil {

@@ -160,7 +160,7 @@ func (a answer) err() error {
 	case answerNeedsTLS:
 		return fmt.Errorf("%w: %s", ErrHandshake, a.Message)
 	default:
-		return fmt.Errorf("%w: refused with code %d: %s", ErrHandshake, a.Code, a.Message)
+		return fmt.Errorf("%w: the connection was refused with code %d: %s", ErrHandshake, a.Code, a.Message)
 	}
 }
 

@@ -220,7 +220,7 @@ func (s *logStore) checkStamp(self *identity) error {
 	case len(stamp) > 0:
 		return damaged(fmt.Errorf("the log store belongs to node %s, but the directory belongs to node %s", stamp, rec.NodeID))
 	case rec.StoreMade:
-		return damaged(fmt.Errorf("the log store of node %s is gone, and its votes with it", rec.NodeID))
+		return damaged(fmt.Errorf("the log store of node %s is gone, including the votes that the node has cast", rec.NodeID))
 	default:
 		if err := s.Set(stampKey, []byte(rec.NodeID)); err != nil {
 			return fmt.Errorf("raftstore: mark log store: %w", err)

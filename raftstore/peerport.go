@@ -283,7 +283,7 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 		err = a.err()
 	}
 	if err == nil && id != "" && a.NodeID != id {
-		err = fmt.Errorf("%w: it calls itself %s (%s)", ErrWrongNode, a.NodeID, a.Name)
+		err = fmt.Errorf("%w: the node there calls itself %s (%s)", ErrWrongNode, a.NodeID, a.Name)
 	}
 	if !stop() && err == nil {
 		err = context.Cause(ctx)

@@ -196,7 +196,7 @@ func TestPeerTLS_WrongNodeAnswers(t *testing.T) {
 	}{
 		{"n3 under the id of n2", "it belongs to n3, but the node " + n2.ID() + " is known here as n2; a node cannot change its name", peerFiles(t, filepath.Join(dir, "1"), ca, ca.PEM, nodeLeaf("n3")), "n3", n2.ID()},
 		{"n3 as n2", "it has the DNS names [n3.node.holdfast], but was presented by the node n2, whose certificate must have n2.node.holdfast", peerFiles(t, filepath.Join(dir, "2"), ca, ca.PEM, nodeLeaf("n3")), "n2", n2.ID()},
-		{"n3 as itself", "raftstore: another node answers at this address: it calls itself 77 (n3)", peerFiles(t, filepath.Join(dir, "3"), ca, ca.PEM, nodeLeaf("n3")), "n3", "77"},
+		{"n3 as itself", "raftstore: another node answers at this address: the node there calls itself 77 (n3)", peerFiles(t, filepath.Join(dir, "3"), ca, ca.PEM, nodeLeaf("n3")), "n3", "77"},
 		{"a client", "but a node's certificate must have NAME.node.holdfast", peerFiles(t, filepath.Join(dir, "4"), ca, ca.PEM, tlstest.Leaf{Name: "client"}), "n2", n2.ID()},
 		{"another authority", "its certificate CN=n2 was issued by a CA that is not trusted here", peerFiles(t, filepath.Join(dir, "5"), other, ca.PEM, nodeLeaf("n2")), "n2", n2.ID()},
 		{"no TLS", "it ended the TLS handshake; perhaps it has no TLS", tlsfiles.Files{}, "n2", n2.ID()},

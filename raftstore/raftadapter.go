@@ -130,7 +130,7 @@ func (s *shell) applyAll(logs []*raft.Log, results []any) error {
 		return fmt.Errorf("state machine refuses a batch from entry %d to %d: %w", entries[0].Index, entries[len(entries)-1].Index, err)
 	}
 	if len(out) != len(entries) {
-		return fmt.Errorf("state machine gave %d results for %d entries from %d", len(out), len(entries), entries[0].Index)
+		return fmt.Errorf("state machine gave %d results for %d entries from index %d", len(out), len(entries), entries[0].Index)
 	}
 	for i, place := range places {
 		results[place] = out[i]

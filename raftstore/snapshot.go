@@ -221,7 +221,7 @@ func (r *snapshotReader) end() error {
 		return err
 	}
 	if total := binary.BigEndian.Uint64(b[:]); total != r.total {
-		return fmt.Errorf("%w: %d bytes of state, but the trailer says %d", ErrBadSnapshot, r.total, total)
+		return fmt.Errorf("%w: the file has %d bytes of state, but the trailer says %d", ErrBadSnapshot, r.total, total)
 	}
 	if _, err := r.in.ReadByte(); err != io.EOF {
 		return fmt.Errorf("%w: the file has extra bytes after its end", ErrBadSnapshot)

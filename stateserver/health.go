@@ -59,7 +59,7 @@ func (s *Server) silence() (time.Duration, bool) {
 // Alive returns nil if the process is healthy, or the reason why it should be restarted.
 func (s *Server) Alive() error {
 	if s.node.Stats().Halted {
-		return errors.New("this node has stopped applying the log, because its state would differ from that of the other nodes; its log has the reason")
+		return errors.New("this node has stopped applying the log, because its state would differ from that of the other nodes; the node's log messages give the reason")
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ type AsyncOptions struct {
 // [DataStream.Returns].
 func MapAsync[IN, OUT any](s Stream[IN], uid string, fn func(context.Context, IN) (OUT, error), o AsyncOptions) *DataStream[OUT] {
 	if fn == nil || o.Capacity < 0 || o.Timeout < 0 || o.Retries < 0 || o.Backoff < 0 {
-		s.input().DataStream().Graph.Problem(fmt.Errorf("operator %q needs a function, and its AsyncOptions must not be negative", uid))
+		s.input().DataStream().Graph.Problem(fmt.Errorf("operator %q needs a function, and the values in its AsyncOptions must not be negative", uid))
 	}
 	timeout := cmp.Or(o.Timeout, time.Minute)
 	return &DataStream[OUT]{chain.Async(s.input(), uid, cmp.Or(o.Capacity, 100), func(ctx context.Context, v IN) (OUT, error) {

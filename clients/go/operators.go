@@ -77,7 +77,7 @@ func ranked[T any](value T, fields [][]byte) (Ranked[T], error) {
 	for i := range numbers {
 		var err error
 		if numbers[i], err = strconv.ParseInt(string(fields[i]), 10, 64); err != nil {
-			return Ranked[T]{}, fmt.Errorf("decode a result of top: %w", err)
+			return Ranked[T]{}, fmt.Errorf("decode a result of the top operator: %w", err)
 		}
 	}
 	return Ranked[T]{Rank: int(numbers[0]), Window: TimeWindow{Start: numbers[1], End: numbers[2]}, Value: value, Revision: numbers[3] == 1}, nil

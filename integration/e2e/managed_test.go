@@ -36,7 +36,7 @@ func TestThrough_ManagedTopicOfOthers(t *testing.T) {
 				}
 				return nil
 			})
-			p.purgeKeepsTopic(b, "there is no record that the job created", 20)
+			p.purgeKeepsTopic(b, "the job is not known to have created", 20)
 		})
 		t.Run(name+"/it existed before", func(t *testing.T) {
 			b := sharedBroker(t)
@@ -44,7 +44,7 @@ func TestThrough_ManagedTopicOfOthers(t *testing.T) {
 			b.produceKeys(p.topics.in, 100, byMurmur2())
 			p.waitCounted(b.counts(p.topics.in, 1))
 			p.c.WaitCheckpoint(throughJob, p.c.Completed(throughJob)+4) // the program keeps what was read for less than one interval
-			p.purgeKeepsTopic(b, "there is no record that the job created", 100)
+			p.purgeKeepsTopic(b, "the job is not known to have created", 100)
 		})
 		t.Run(name+"/it was created again", func(t *testing.T) {
 			b := sharedBroker(t)

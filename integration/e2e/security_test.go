@@ -33,7 +33,7 @@ func TestSecurityPage_CommandsWork(t *testing.T) {
 		told  string
 	}{
 		{[]string{"--tls-ca-file", filepath.Join(top, "certs", "ca.crt"), "--tls-cert-file", filepath.Join(top, "certs", "client.crt"), "--tls-key-file", filepath.Join(top, "certs", "client.key")}, 0, ""},
-		{[]string{"--tls-ca-file", filepath.Join(top, "certs", "ca.crt")}, 5, "it refuses the certificate of this side (tls: certificate required); give one with --tls-cert-file"},
+		{[]string{"--tls-ca-file", filepath.Join(top, "certs", "ca.crt")}, 5, "it refuses the certificate of this side (tls: certificate required); give a client certificate with --tls-cert-file"},
 		{nil, 5, "uses TLS: give the CA certificate of the nodes with --tls-ca-file or HOLDFAST_TLS_CA_FILE"},
 		{[]string{"--tls-cert-file", filepath.Join(top, "certs", "client.crt")}, 2, "--tls-key-file: it is not set, and --tls-cert-file is"},
 	} {

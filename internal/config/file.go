@@ -199,7 +199,7 @@ func (f *file) decode(data []byte) (*yaml.Node, error) {
 }
 
 var (
-	errSyntax   = errors.New("not one YAML document")
+	errSyntax   = errors.New("the file is not one YAML document")
 	yamlErrorRE = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)$`)
 )
 

@@ -103,7 +103,7 @@ func (c *Control) Meetings() ([]Meeting, error) {
 	for lines.Scan() {
 		var m Meeting
 		if _, err := fmt.Sscan(lines.Text(), &m.Point, &m.Pid, &m.Action); err != nil {
-			return nil, fmt.Errorf("%q is no meeting: %w", lines.Text(), err)
+			return nil, fmt.Errorf("the line %q does not describe a process that reached a crash point: %w", lines.Text(), err)
 		}
 		out = append(out, m)
 	}
@@ -170,7 +170,7 @@ func (c *Control) read(p Point) (*Order, error) {
 	}
 	var o Order
 	if err := json.Unmarshal(raw, &o); err != nil {
-		return nil, fmt.Errorf("read the order for %s: %w", p, err)
+		return nil, fmt.Errorf("read the instruction for the crash point %s: %w", p, err)
 	}
 	return &o, nil
 }

@@ -162,7 +162,7 @@ func (c child) batch(profiled bool) (s steps, err error) {
 		}
 		switch {
 		case !status.Stopped():
-			return s, errors.New("the child ended while its instructions were counted")
+			return s, errors.New("the child process ended while its instructions were counted")
 		case status.StopSignal() == mark:
 			return s, nil
 		case status.StopSignal() == unix.SIGTRAP:
@@ -185,7 +185,7 @@ func (c child) fixRandom() error {
 			return err
 		}
 	}
-	return errors.New("the child has no AT_RANDOM")
+	return errors.New("the child process has no AT_RANDOM entry in its auxiliary vector")
 }
 
 // runToMark lets all threads run until one of them sends the mark signal, and returns that thread.

@@ -67,7 +67,7 @@ func Load(path string) (*Cluster, error) {
 
 func (c *Cluster) check() error {
 	if c.Version != Version {
-		return fmt.Errorf("the file has version %d, but this program reads %d", c.Version, Version)
+		return fmt.Errorf("the file has version %d, but this program reads version %d", c.Version, Version)
 	}
 	if !filepath.IsAbs(c.Dir) || len(c.Addresses) == 0 {
 		return errors.New("the file must have the absolute directory and the addresses of a cluster")

@@ -76,7 +76,7 @@ func CheckKeys(keys []byte) (n int, err error) {
 			return 0, fmt.Errorf("key %d: %w", n, err)
 		}
 		if n > 0 && bytes.Compare(last, key) >= 0 {
-			return 0, fmt.Errorf("key %d: %w: it does not sort after the previous key", n, ErrMalformed)
+			return 0, fmt.Errorf("key %d: %w: the key does not sort after the previous key", n, ErrMalformed)
 		}
 		last = key
 	}

@@ -79,13 +79,13 @@ func (s State) CheckOperand(op Op, operand []byte) (size int, err error) {
 	case (op < OpPut || op > OpMapDelete) && op != OpStored:
 		return 0, fmt.Errorf("%w: unknown op %d", ErrMalformed, op)
 	case op == OpDelete && size != 0:
-		return 0, fmt.Errorf("%w: DELETE with a value of %d bytes", ErrMalformed, size)
+		return 0, fmt.Errorf("%w: a DELETE must have no value, got a value of %d bytes", ErrMalformed, size)
 	case op == OpDelete:
 		return 0, nil
 	case !s.Allows(op):
 		return 0, fmt.Errorf("%w: the state's kind and type do not support the op %d", ErrType, op)
 	case s.Kind == Value && s.Type.Numeric() && size != NumberBytes:
-		return 0, fmt.Errorf("%w: number of %d bytes", ErrSize, size)
+		return 0, fmt.Errorf("%w: a number must have 8 bytes, got %d bytes", ErrSize, size)
 	}
 	n := 1
 	switch {
@@ -143,14 +143,14 @@ func (s State) CheckStored(stored []byte) error {
 			}
 		}
 		if want > 0 && len(stored) != want {
-			return fmt.Errorf("%w: number of %d bytes", ErrSize, len(stored))
+			return fmt.Errorf("%w: a number must have 8 bytes, got %d bytes", ErrSize, len(stored))
 		}
 	}
 	if err != nil {
 		return err
 	}
 	if n == 0 {
-		return fmt.Errorf("%w: an empty list or map", ErrMalformed)
+		return fmt.Errorf("%w: an empty list or map is not a valid stored value", ErrMalformed)
 	}
 	return nil
 }

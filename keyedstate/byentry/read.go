@@ -126,7 +126,7 @@ func (s *State) Page(stateID uint32, keyGroup int64, key, after []byte, maxBytes
 	}
 	st := &s.cfg.States[state]
 	if !s.mayDivide(state) {
-		return nil, nil, fmt.Errorf("%w: state %d has no pages", keyedstate.ErrTypeMismatch, stateID)
+		return nil, nil, fmt.Errorf("%w: state %d has no pages, so it cannot be read by page", keyedstate.ErrTypeMismatch, stateID)
 	}
 	p := place{state, keyGroup, string(key)}
 	if after == nil {
@@ -207,7 +207,7 @@ func (s *State) Whole(stateID uint32, keyGroup int64, key []byte, limit int, now
 			return nil, err
 		}
 		if value = append(value, part...); len(value) > limit {
-			return nil, fmt.Errorf("%w: it has more than %d bytes", ErrTooLong, limit)
+			return nil, fmt.Errorf("%w: the value has more than %d bytes", ErrTooLong, limit)
 		}
 		if next == nil {
 			return s.inOrder(stateID, value)

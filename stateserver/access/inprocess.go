@@ -56,7 +56,7 @@ func NewLocal() (*Local, error) {
 func (l *Local) DialFor(ctx context.Context, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	c := callerOf(ctx)
 	if c == nil {
-		return nil, errors.New("nobody has called")
+		return nil, errors.New("the request has no known caller")
 	}
 	dial := func(dialing context.Context, _ string) (net.Conn, error) {
 		if ctx.Err() != nil {

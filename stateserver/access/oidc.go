@@ -108,7 +108,7 @@ func (i *issuer) refresh(ctx context.Context) error {
 func (i *issuer) fetch(ctx context.Context) error {
 	provider, err := oidc.NewProvider(oidc.ClientContext(ctx, i.client), i.cfg.Issuer)
 	if err != nil && (strings.HasPrefix(err.Error(), "401 ") || strings.HasPrefix(err.Error(), "403 ")) { // the library's error is only a string
-		return fmt.Errorf("it answers %s to a request without credentials; in Kubernetes, bind the role system:service-account-issuer-discovery to system:unauthenticated", err.Error()[:3])
+		return fmt.Errorf("the OIDC issuer answers %s to a request without credentials; in Kubernetes, bind the role system:service-account-issuer-discovery to system:unauthenticated", err.Error()[:3])
 	}
 	if err != nil {
 		return err

@@ -249,7 +249,7 @@ func (h *State) ack(ctx context.Context, ack *internalv1.AckCheckpoint, handles 
 	case holdfastv1.ErrorReason_ERROR_REASON_FENCED, holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED:
 		h.log.Debug("an ack came too late", "checkpoint", ack.CheckpointId)
 	default:
-		h.cannotWrite(ctx, ack.CheckpointId, fmt.Errorf("the ack was refused: %s", e.Message))
+		h.cannotWrite(ctx, ack.CheckpointId, fmt.Errorf("the checkpoint acknowledgement was refused: %s", e.Message))
 	}
 }
 

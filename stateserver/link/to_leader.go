@@ -178,7 +178,7 @@ func newResponse(fullMethod string) (proto.Message, error) {
 	}
 	m, ok := d.(protoreflect.MethodDescriptor)
 	if !ok {
-		return nil, status.Errorf(codes.Internal, "%s is no method", fullMethod)
+		return nil, status.Errorf(codes.Internal, "%s is not a known method", fullMethod)
 	}
 	t, err := protoregistry.GlobalTypes.FindMessageByName(m.Output().FullName())
 	if err != nil {

@@ -198,7 +198,7 @@ func (o *Attempt) Completed(checkpoint uint64) {
 		cut, err := o.spool.Completed(checkpoint)
 		if err == nil && !cut {
 			// The checkpoint's output would be published twice.
-			err = fmt.Errorf("checkpoint %d is completed, but its cut is not known", checkpoint)
+			err = fmt.Errorf("checkpoint %d is completed, but this node does not know where the output of that checkpoint ends", checkpoint)
 		}
 		if err != nil && !o.broken {
 			o.fail(spoolError(err))

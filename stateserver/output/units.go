@@ -128,7 +128,7 @@ func (s *unitStore) openPack(ctx context.Context, base string, e *holdfastv1.Out
 	pack, offset := &openPack{entry: e, units: index.Units}, uint64(0)
 	for _, u := range index.Units {
 		if u.Size > e.Size-offset {
-			return fmt.Errorf("%w: the pack %s is smaller than its units", spool.ErrDamaged, e.Content.GetFile().GetPath())
+			return fmt.Errorf("%w: the pack %s has fewer bytes than its index declares", spool.ErrDamaged, e.Content.GetFile().GetPath())
 		}
 		pack.offsets, offset = append(pack.offsets, offset), offset+u.Size
 	}

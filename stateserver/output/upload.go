@@ -128,7 +128,7 @@ func (o *Attempt) cannotWrite(ctx context.Context, checkpoint uint64, err error)
 }
 
 // errOutputRefused means that the log refused an ack of output.
-var errOutputRefused = errors.New("the ack of the output was refused")
+var errOutputRefused = errors.New("the acknowledgement of the output was refused")
 
 // ackWritten proposes the ack of the written units, in as many parts as needed.
 func (o *Attempt) ackWritten(ctx context.Context, checkpoint uint64, dataTime *int64, outputs []*internalv1.SinkOutputHandle) {

@@ -52,9 +52,9 @@ func readChecked(ctx context.Context, from Opener, u Unit, read func(io.Reader) 
 	}
 	switch {
 	case d.size != u.Size:
-		return &contentsError{u.ID, true, fmt.Errorf("%d bytes were read, but it should have %d", d.size, u.Size)}
+		return &contentsError{u.ID, true, fmt.Errorf("%d bytes were read, but the output should have %d", d.size, u.Size)}
 	case d.sum() != u.Hash:
-		return &contentsError{u.ID, true, errors.New("its hash differs from the one in the checkpoint")}
+		return &contentsError{u.ID, true, errors.New("the output's hash differs from the one in the checkpoint")}
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 type Hook func(context.Context, crashpoint.Point) error
 
 // ErrKilled wraps the error of a hook. A target does no cleanup after this error.
-var ErrKilled = errors.New("ended at a crash point")
+var ErrKilled = errors.New("the publisher ended at a crash point")
 
 type hookKey struct{}
 

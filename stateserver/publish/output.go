@@ -138,7 +138,7 @@ func readFrames(r io.Reader, u Unit, topics int, b Batch, f func(Batch) error) (
 		b.First, b.index = b.First+n, b.index+n
 	}
 	if b.First-1 != u.Records {
-		return &contentsError{u.ID, true, fmt.Errorf("it has %d records, but %d were acknowledged", b.First-1, u.Records)}
+		return &contentsError{u.ID, true, fmt.Errorf("the output has %d records, but %d were acknowledged", b.First-1, u.Records)}
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func newGiven(records *simplev1.Records) (given, error) {
 	case check.err != nil:
 		return nil, check.err
 	case values.absent() && n > 0:
-		return nil, errors.New("the records of a given source have no values")
+		return nil, errors.New("the records that the program sent for a source have no values")
 	}
 	g := make(given, n)
 	for i := range g {

@@ -101,7 +101,7 @@ func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) er
 func (in *instance) read(r *simplev1.Read) {
 	of := rounds.StateOfKey{State: int(r.GetState()), Key: int(r.GetKeyIndex())}
 	if !slices.Contains(in.leftOut, of) || r.MapKey != nil && in.GetStates()[of.State].GetKind() != simplev1.StateKind_STATE_KIND_MAP {
-		_ = in.breaks("S22", errors.New("a read may name only a list or map that its call has left out. "+
+		_ = in.breaks("S22", errors.New("a read may name only a list or map that was left out of the call. "+
 			"Only a read of a map may ask for an entry"))
 		return
 	}

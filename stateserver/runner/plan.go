@@ -376,7 +376,7 @@ func (b *planner) input(in *simplev1.Input) (*stream, error) {
 			return nil, fmt.Errorf("the key type is %.40q, but must be one of %s", keyType(in), strings.Join(slices.Sorted(maps.Keys(keyBytes)), ", "))
 		}
 		if !hasKeys(from) {
-			return nil, fmt.Errorf("it takes step %d by key, but that step's records have no keys; insert a function that sets the keys", in.GetStep())
+			return nil, fmt.Errorf("this step reads the output of step %d by key, but that step's records have no keys; insert a function that sets the keys", in.GetStep())
 		}
 		return s, nil
 	case simplev1.Partitioning_PARTITIONING_REBALANCE:

@@ -245,7 +245,7 @@ func (d *Draft) Add(uid, state string, entries []*holdfastv1.StateEntry) error {
 		place = o.place(state)
 	}
 	if place < 0 {
-		return fmt.Errorf("%w: no change names the state %s of operator %s", ErrEntry, coordinator.Quote(state), coordinator.Quote(uid))
+		return fmt.Errorf("%w: none of the requested changes names the state %s of operator %s", ErrEntry, coordinator.Quote(state), coordinator.Quote(uid))
 	}
 	for _, e := range entries {
 		var err error
@@ -274,9 +274,9 @@ func (d *Draft) addKeyed(o *draftOperator, place int, e *holdfastv1.StateEntry) 
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrEntry, err)
 	case len(e.Key) > d.cfg.MaxKeyBytes && !keyedstate.IsRow(e.Key) && !timers:
-		return fmt.Errorf("%w: a key has %d bytes, at most %d are allowed", ErrEntry, len(e.Key), d.cfg.MaxKeyBytes)
+		return fmt.Errorf("%w: a key has %d bytes, but at most %d are allowed", ErrEntry, len(e.Key), d.cfg.MaxKeyBytes)
 	case group >= groups:
-		return fmt.Errorf("%w: it belongs to partition %d, but there are only %d", ErrEntry, group, groups)
+		return fmt.Errorf("%w: the entry belongs to partition %d, but there are only %d", ErrEntry, group, groups)
 	case d.arrived == math.MaxUint32:
 		return fmt.Errorf("%w: the state has more than %d entries", ErrEntry, d.arrived)
 	}

@@ -295,9 +295,9 @@ func TestDraft_Refuses(t *testing.T) {
 	x.change(d, &holdfastv1.OperatorChange{OperatorUid: "op", States: keyedStates(holdfastv1.StateKind_STATE_KIND_VALUE, holdfastv1.StateKind_STATE_KIND_LIST)})
 	long := strings.Repeat("x", 101)
 	for want, e := range map[string]struct{ state, key, value string }{
-		`no change names the state "other" of operator "op"`: {"other", "k", "v"},
+		`none of the requested changes names the state "other" of operator "op"`: {"other", "k", "v"},
 		"malformed": {"list", "k", "v"},
-		"a key has 101 bytes, at most 100 are allowed": {"value", long, "v"},
+		"a key has 101 bytes, but at most 100 are allowed": {"value", long, "v"},
 	} {
 		if err := d.Add("op", e.state, []*holdfastv1.StateEntry{{Key: []byte(e.key), Value: []byte(e.value)}}); !errors.Is(err, ErrEntry) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
@@ -310,7 +310,7 @@ func TestDraft_Refuses(t *testing.T) {
 	for range 30 {
 		require.NoError(t, d.Add("op", "list", []*holdfastv1.StateEntry{{Key: []byte("\xff\xff"), Value: statevalue.AppendElement(nil, []byte(long))}}))
 	}
-	if _, err := d.Write(t.Context()); !errors.Is(err, ErrEntry) || !strings.Contains(err.Error(), `state "list", key "\xff\xff": the entry cannot be stored in the savepoint: the value of a key has 2100 bytes, at most 2000 are allowed`) {
+	if _, err := d.Write(t.Context()); !errors.Is(err, ErrEntry) || !strings.Contains(err.Error(), `state "list", key "\xff\xff": the entry cannot be stored in the savepoint: the value of a key has 2100 bytes, but at most 2000 are allowed`) {
 		t.Errorf("got %v", err)
 	}
 	for f, err := range x.cfg.Directory.List(t.Context(), "") {

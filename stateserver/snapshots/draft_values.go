@@ -40,7 +40,7 @@ func (j *joined) add(part []byte) error {
 		j.value = part
 	}
 	if n := len(j.value) + j.size; n > j.max && j.whole {
-		return fmt.Errorf("%w: the value of a key has %d bytes, at most %d are allowed", ErrEntry, n, j.max)
+		return fmt.Errorf("%w: the value of a key has %d bytes, but at most %d are allowed", ErrEntry, n, j.max)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ type native struct {
 func (m *merged) native(g segment) (backend.Entries, error) {
 	i := slices.Index(g.of.States, g.wanted.StateName)
 	if i < 0 || len(g.of.StateIds) != len(g.of.States) {
-		return nil, fmt.Errorf("%w: the manifest in %s does not number the states of operator %q in the format %q",
+		return nil, fmt.Errorf("%w: the manifest in %s does not assign numbers to the states of operator %q in the format %q",
 			backend.ErrDamaged, m.r.URL(), g.wanted.OperatorUID, g.of.Format)
 	}
 	key := nativeKey{m.r.heads[g.wanted.OperatorUID], g.subtask.Index}

@@ -28,7 +28,7 @@ func AppendFrame(to []byte, b *holdfastv1.OutputBatch) ([]byte, error) {
 	}
 	payload := to[begin+headerBytes:]
 	if len(payload) > MaxFrame {
-		return to[:begin], fmt.Errorf("a batch of output has %d bytes, at most %d are allowed", len(payload), MaxFrame)
+		return to[:begin], fmt.Errorf("a batch of output has %d bytes, but at most %d are allowed", len(payload), MaxFrame)
 	}
 	binary.LittleEndian.PutUint32(to[begin:], uint32(len(payload)))
 	binary.LittleEndian.PutUint32(to[begin+4:], crc32.Checksum(payload, castagnoli))

@@ -15,7 +15,7 @@ func CheckRange(url string, size, offset, length int64) (int64, error) {
 	if offset < 0 || length < 0 || offset > size-length {
 		return 0, &Error{
 			Op: "read", URL: url, Kind: ErrCorrupt,
-			Err: fmt.Errorf("it has only %d bytes, so %d bytes cannot be read from byte %d on", size, length, offset),
+			Err: fmt.Errorf("the file has only %d bytes, so %d bytes cannot be read from byte %d on", size, length, offset),
 		}
 	}
 	return length, nil

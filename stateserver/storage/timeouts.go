@@ -84,7 +84,7 @@ func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool
 	if err := ctx.Err(); err != nil {
 		return out, true, &Error{Op: c.op, URL: c.url, Err: err}
 	}
-	return out, true, &Error{Op: c.op, URL: c.url, Kind: ErrUnavailable, Err: fmt.Errorf("no answer for %s", c.limit), Remedy: silentRemedy}
+	return out, true, &Error{Op: c.op, URL: c.url, Kind: ErrUnavailable, Err: fmt.Errorf("the storage has given no answer for %s", c.limit), Remedy: silentRemedy}
 }
 
 const silentRemedy = "check that its server is running and can be reached from this node"

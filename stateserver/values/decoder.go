@@ -190,7 +190,7 @@ func (d *Decoder) EncodeKey(text string) ([]byte, error) {
 	}
 	place, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%q is not a position in a list, which must be a whole number from 0", text)
+		return nil, fmt.Errorf("%q is not a position in a list, which must be a whole number from 0 up", text)
 	}
 	return binary.BigEndian.AppendUint64(nil, place), nil
 }

@@ -45,7 +45,7 @@ func TestSource_BadInput(t *testing.T) {
 		{"offset to come", opened(b.source(nil), at(0, 5)),
 			"offset 5 of " + testTopic + "[0] is out of range: the first one available is 2; `holdfast resume --accept-gap` continues at offset 2"},
 		{"no start position", discover(b.source(Properties{"auto.offset.reset": "none"})),
-			"source cannot be read as configured: " + testTopic + "[0] has no committed offset in range and auto.offset.reset is none; set that to earliest or latest, or commit an offset for the group"},
+			"source cannot be read as configured: " + testTopic + "[0] has no committed offset in range and auto.offset.reset is none; set auto.offset.reset to earliest or latest, or commit an offset for the group"},
 		{"unknown reset policy", discover(b.source(Properties{"auto.offset.reset": "sometimes"})),
 			`source cannot be read as configured: auto.offset.reset is "sometimes", but must be latest, earliest or none`},
 		{"unknown property", discover(b.source(Properties{"no.such.property": "x"})),

@@ -83,7 +83,7 @@ func (o OffsetsInitializer) check(as string, hasGroup bool) error {
 	case o.mode == modeTimestamp && o.timestamp < 0:
 		return fmt.Errorf("%w: %s: the timestamp %d is before 1970", source.ErrPermanent, as, o.timestamp)
 	case o.mode == modeSpecific && len(o.offsets) == 0:
-		return fmt.Errorf("%w: %s: no partition has an offset", source.ErrPermanent, as)
+		return fmt.Errorf("%w: %s: no partition has an offset; give an offset for at least one partition", source.ErrPermanent, as)
 	}
 	for tp, offset := range o.offsets {
 		if offset < 0 {

@@ -82,7 +82,7 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 		case o.mode == modeEarliest, o.mode == modeSpecific, o.mode == modeCommitted && o.reset == ResetEarliest:
 			sp.StartOffset, sp.LeaderEpoch = l.first.offset, l.first.epoch
 		case o.mode == modeCommitted && o.reset == ResetNone:
-			return fmt.Errorf("%w: %s[%d] has no committed offset in range and auto.offset.reset is none; set that to earliest or latest, or commit an offset for the group",
+			return fmt.Errorf("%w: %s[%d] has no committed offset in range and auto.offset.reset is none; set auto.offset.reset to earliest or latest, or commit an offset for the group",
 				source.ErrPermanent, sp.Topic, sp.Partition)
 		default:
 			atEnd = append(atEnd, sp)

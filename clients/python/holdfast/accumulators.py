@@ -51,7 +51,7 @@ class Accumulator:
             return None
         numbers = list(map(self._aggregate._of, values))
         if not {int, float, NoneType}.issuperset(map(type, numbers)):
-            raise TypeError("only plain numbers are combined")
+            raise TypeError("only plain numbers can be combined in this aggregate")
         return [None if number is None else float(number) for number in numbers] if self.kind == "average" else numbers
 
     def add_rows(self, column: Any, rows: list[int], held: Any) -> Any:

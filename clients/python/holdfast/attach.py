@@ -194,7 +194,7 @@ class _Serving(Execution):
         while self._running:
             self._ended.get()
             self._running -= 1
-        raise StoppedError("the program was stopped; the job waits for another process")
+        raise StoppedError("the program was stopped; the job continues when another process takes over")
 
     def _begin(self, name: str, served: job.AttachedJob) -> None:
         self._known.add(served.job_id)

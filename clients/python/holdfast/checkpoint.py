@@ -94,7 +94,7 @@ class Checkpoints:
             size, limit = sum(len(state.content) for state in states), self._window.limits.operator_state_bytes
             if size > limit:
                 raise TooLargeError(
-                    f"the operator state of a subtask has {size} bytes, at most {limit} are allowed: keep less, or move "
+                    f"the operator state of a subtask has {size} bytes, but at most {limit} are allowed: keep less, or move "
                     "data that grows to keyed state (the state backend memory allows the least)"
                 )
         except Exception as error:

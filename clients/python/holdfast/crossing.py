@@ -205,7 +205,7 @@ def arrived(_: Any) -> Any:
     """The placeholder key selector of an operator that is attached to another program's job. There, keys arrive with their
     values.
     """
-    raise TypeError("the keys are those of another program")
+    raise TypeError("the keys of this stream are computed by another program")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -489,11 +489,15 @@ class KeyedStream(DataStream):
         self, table: DataStream, function: Callable[[Any, Any], Any], how: str = "inner", as_of: bool = False,
         row_type: Any = None, late_output: OutputTag | None = None, uid: str = "",
     ) -> DataStream:
-        """Joins each value with the table row that has the same key. A table is a stream of pairs of a key and a row, in which a
-        row of None deletes the key. A stream of Change is a table too, keyed by its primary key; a key of several columns is a
-        tuple. If you call `key_by` on a table, the table uses those keys. Its values are then the rows, unless the values are
-        changes or pairs that begin with their key. Whenever the job starts or restarts, values wait until the table has been read
-        to its end. The source of the table starts at the earliest offset, unless it is configured otherwise.
+        """Joins each value with the table row that has the same key. `table` is one of three kinds of stream:
+
+        - A stream of (key, row) pairs. A row of None deletes the key.
+        - A stream of Change. The key is the primary key, which is a tuple if it has several columns.
+        - A stream on which you called `key_by`. The table uses those keys. Each value of the stream is a row, unless the value
+          is a Change or a pair that begins with its key.
+
+        Whenever the job starts or restarts, the values to be joined wait until the table has been read to its end. The source of
+        the table starts at the earliest offset, unless the source is configured otherwise.
 
         The function gets the value and the row, and returns one value or yields any number. With how="left", a value without a
         row is passed with None. The row is the newest one or, with `as_of`, the one that was current at the value's timestamp.

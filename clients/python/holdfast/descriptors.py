@@ -113,7 +113,7 @@ class ValueStateDescriptor(StateDescriptor):
             return False, lambda: codec.give(held)
         except StateError as error:
             if getattr(default, "__hash__", None) is None:
-                raise JobProgramError(f"{error}; it is the default") from None
+                raise JobProgramError(f"{error}; that value is the state's default") from None
             return True, lambda: default
 
 

@@ -262,7 +262,7 @@ class EdgeStage(Stage):
     def _check_key(self, key: Any) -> None:
         ((size,), _), limit = self.operator.keys.pack([key]), self.limits.key_bytes
         if size > limit:
-            raise TooLargeError(f"a key has {size} bytes, at most {limit} are allowed")
+            raise TooLargeError(f"a key has {size} bytes, but at most {limit} are allowed")
 
     def _hold_all(self, values: list[Any]) -> list[Any]:
         held = self._codec.hold_all(values)
@@ -283,7 +283,7 @@ class EdgeStage(Stage):
             if size > most:
                 key = "" if self.selector is None else f" with the key {self.selector(value)!r:.100}"
                 where = f"it goes to the subtasks of operator {self._edge.operator_uid!r}"
-                raise TooLargeError(f"a value{key} has {size} bytes, at most {most} are allowed, since {where}")
+                raise TooLargeError(f"a value{key} has {size} bytes, but at most {most} are allowed, since {where}")
 
     def _all_targets(self, values: list[Any]) -> list[int]:
         return list(map(self._target, values))

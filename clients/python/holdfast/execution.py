@@ -167,7 +167,7 @@ class Execution:
     def _describe_finished(self, tries: int) -> job.JobDescription:
         """Asks the next node about the job. The description is empty if that node does not answer."""
         if self._stops():
-            raise StoppedError("stopped; the job has finished, and keeps the output that is not written yet")
+            raise StoppedError("this process was stopped; the job has finished, and keeps the output that is not written yet")
         address = self._nodes.known[tries % len(self._nodes.known)]
         try:
             with self._nodes.connect(address) as channel:
@@ -341,7 +341,7 @@ def _start(slot: Slot, done: threading.Event) -> threading.Thread:
 def _raise_end(slot: Slot | None) -> None:
     """Raises the error for the job's outcome, unless the job has FINISHED."""
     if slot is None:
-        raise StoppedError("stopped; the job waits for another process")
+        raise StoppedError("this process was stopped; the job continues when another process takes over")
     if slot.fatal is not None:
         raise slot.fatal
     ended: pb.JobEnded = slot.ended  # type: ignore[assignment]

@@ -307,7 +307,7 @@ def method(kind: str, function: Any, argument: int = 0) -> Callable[..., Any]:
     """Returns the callable for each value. For two connected streams, it returns the callable for the first or the second stream.
     """
     if isinstance(function, type) and issubclass(function, Function):
-        raise JobProgramError(f"{kind} needs an instance of the class: {function.__name__}()")
+        raise JobProgramError(f"{kind} needs an instance of the class, not the class itself: {function.__name__}()")
     if kind == "KeyedBatchProcess" and hasattr(function, "on_timer"):
         raise JobProgramError(f"{type(function).__name__} has on_timer, but batch functions cannot have timers")
     name = f"{METHODS[kind]}{argument or ''}"

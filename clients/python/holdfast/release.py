@@ -39,7 +39,7 @@ def release() -> str:
     """Returns the release that the environment names, or else a hash of the code."""
     name = os.environ.get("HOLDFAST_RELEASE") or program_release()
     if len(name.encode()) > MAX_RELEASE:
-        raise JobProgramError(f"HOLDFAST_RELEASE has {len(name.encode())} bytes, at most {MAX_RELEASE} are allowed")
+        raise JobProgramError(f"HOLDFAST_RELEASE has {len(name.encode())} bytes, but at most {MAX_RELEASE} are allowed")
     return name
 
 

@@ -246,7 +246,7 @@ class Session:
             raise
         except grpc.RpcError:
             if stream.leaves_for:
-                raise Leave("another node has fewer streams", stream.leaves_for) from None
+                raise Leave("this stream moves, because another node has fewer streams", stream.leaves_for) from None
             raise
         finally:
             if not stream.ended.is_set():
@@ -254,7 +254,7 @@ class Session:
             self._hand_over()
             self._give_up(stream)
         if not self.closing.is_set():
-            raise Leave("the stream ended")
+            raise Leave("the stream to the node ended")
 
     def _give_up(self, stream: Stream) -> None:
         """Ends an attempt that was bound to the stream that has just ended."""
@@ -287,7 +287,7 @@ class Session:
             threading.Thread(target=self._move, args=(stream, body.address), name="holdfast-move", daemon=True).start()
             return False
         elif kind == "go_away":
-            raise Leave(f"the node asked for it: {body.reason.message}", body.address)
+            raise Leave(f"the node asked this process to reconnect: {body.reason.message}", body.address)
         elif kind in ("assign", "restored_operator_state"):
             self._assign(stream, kind, body)
             return False
@@ -369,7 +369,7 @@ class Session:
         if not held or 0 < fenced.attempt < held:
             return False
         if fenced.attempt == held:
-            raise Leave("the attempt has another token")
+            raise Leave("the attempt has another token than the one that this process holds")
         self.release(held)
         return True
 

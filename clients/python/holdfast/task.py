@@ -38,7 +38,7 @@ from .workingcopy import NO_ENTRY, Missing, WorkingCopy
 
 
 def _no_timers(*_: Any) -> Any:
-    raise RuntimeError("nobody has timers")
+    raise RuntimeError("a timer fired, but no operator of this subtask has timers")
 
 
 def _only(results: list[Any]) -> Any:
@@ -413,7 +413,7 @@ class Task:
                 try:
                     ((size,), _) = stage.operator.keys.pack([key[1] if stage.grouped else key])
                     if size > limit:
-                        raise TooLargeError(f"a key has {size} bytes, at most {limit} are allowed")
+                        raise TooLargeError(f"a key has {size} bytes, but at most {limit} are allowed")
                 except StateError as error:
                     self.fail(record, error, stage.operator.uid)
         for stage in self.stages:

@@ -385,7 +385,7 @@ class StreamTest:
         every = [*self._before, *self._task.totals.proto()]
         if not (found := [totals for totals in every if totals.operator_uid == uid]):
             known = ", ".join(dict.fromkeys(totals.operator_uid for totals in every))
-            raise JobProgramError(f"no operator has the uid {uid!r}; there are {known}")
+            raise JobProgramError(f"no operator has the uid {uid!r}; the uids are {known}")
         return found
 
     def _finish_loading(self) -> None:

@@ -110,7 +110,7 @@ class Passing:
     def __call__(self, value: Any) -> ProducerRecord:
         (size,), key = self._keys.pack([self._keys.one(self._selector(value))])  # type: ignore[misc]
         if size > self._most:
-            raise TooLargeError(f"a key has {size} bytes, at most {self._most} are allowed")
+            raise TooLargeError(f"a key has {size} bytes, but at most {self._most} are allowed")
         _, cell = self._codec.pack([self._codec.hold(value)])
         timestamp, given = self._task.time_and_headers()
         headers = [header for header in given if header[0] not in (REVISION, TIME)]

@@ -107,7 +107,7 @@ class TypedJson:
         except Unkept as error:
             raise Unkept(f"{error}{self._unread}") from None
         if not self._comes_back(text, value):
-            raise Unkept(f"it would come back as something else{self._lost(self.give(text), value)}")
+            raise Unkept(f"the value would be different after being stored and read back{self._lost(self.give(text), value)}")
         return text
 
     def _note_shape(self, shape: tuple[type, ...], text: bytes) -> None:
@@ -155,14 +155,14 @@ class TypedJson:
             return self._shape_any(args, raw)
         if (known := self._known.get(kind)) and isinstance(raw, (dict, list)):
             if self._strict and not known.fits(raw):
-                raise Unkept(f"it is not a {kind.__name__}")
+                raise Unkept(f"the value is not a {kind.__name__}")
             return self._shape_fields(kind, known, raw if isinstance(raw, dict) else dict(zip(known.listed or known.fields, raw)))
         if isinstance(raw, dict) and isinstance(kind, type) and issubclass(kind, Mapping):
             return self._shape_dict(kind, args, raw)
         if isinstance(raw, list) and isinstance(kind, type) and issubclass(kind, Iterable) and not issubclass(kind, NO_LISTS):
             every = args[:1] * len(raw) if args[1:] in ((), (...,)) else args
             if self._strict and every and len(every) != len(raw):
-                raise Unkept(f"it has {len(raw)} parts instead of {len(every)}")
+                raise Unkept(f"the value has {len(raw)} parts instead of {len(every)}")
             made = [self._shape(part, found) for part, found in zip((*every, *[Any] * len(raw)), raw)]
             return kind(made) if kind in (set, frozenset, tuple, deque) else made
         try:

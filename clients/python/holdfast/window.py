@@ -70,7 +70,7 @@ class Window:
 
     def acknowledge(self, through: int) -> None:
         if through > self.seq:
-            raise ValueError(f"the host acknowledged seq {through}, but {self.seq} was the last one sent")
+            raise ValueError(f"the state host acknowledged seq {through}, but {self.seq} was the last one sent")
         while self.frames and self.frames[0].seq <= through:
             frame = self.frames.popleft()
             self._bytes -= frame.size

@@ -55,7 +55,7 @@ def check_function(function: Any, keyed: bool) -> None:
     wanted = ProcessWindowFunction if keyed else ProcessAllWindowFunction
     other = ProcessAllWindowFunction if keyed else ProcessWindowFunction
     if isinstance(function, type) and issubclass(function, Function):
-        raise JobProgramError(f"a window needs an instance of the class: {function.__name__}()")
+        raise JobProgramError(f"a window needs an instance of the class, not the class itself: {function.__name__}()")
     if isinstance(function, other) or not isinstance(function, wanted) and not callable(function):
         called = "(key, window, value)" if keyed else "(window, value)"
         raise JobProgramError(f"a window needs a function of {called}, or a {wanted.__name__}, not {function!r}")

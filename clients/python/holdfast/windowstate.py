@@ -302,7 +302,7 @@ class Values:
 def _wrapped(call: Callable[..., Any], value: Any, *before: Any) -> Any:
     """Passes a value without a declared type, wrapped in a list, to a method of its state."""
     if hasattr(value, "_fields"):
-        raise StateError(f"a {type(value).__name__} would come back as a tuple; {_hint(value)}")
+        raise StateError(f"a {type(value).__name__} would be read back from state as a tuple; {_hint(value)}")
     try:
         return call(*before, [value])
     except StateError as error:

@@ -288,7 +288,7 @@ class Table:
         if size > most:
             key = entry.key[1] if isinstance(entry.key, tuple) else entry.key
             of = f"state {self.name!r}: {what} of the key {self.keys.give(key)!r:.100}"
-            raise TooLargeError(f"{of} would have {size} bytes, at most {most} are allowed: keep less in one value")
+            raise TooLargeError(f"{of} would have {size} bytes, but at most {most} are allowed: keep less in one value")
 
     def grow(self, entry: Entry, added: int) -> None:
         """Rejects a list or map that has grown too large, if the cluster limits its total size. The size is computed only when
@@ -390,7 +390,7 @@ class Changes:
 
 def check_size(what: str, lengths: list[int], limit: int, table: Table) -> None:
     if lengths and (longest := max(lengths)) > limit:
-        raise TooLargeError(f"state {table.name!r}: {what} has {longest} bytes, at most {limit} are allowed")
+        raise TooLargeError(f"state {table.name!r}: {what} has {longest} bytes, but at most {limit} are allowed")
 
 
 class Request:

@@ -222,7 +222,7 @@ def test_record_with_a_large_key_fails_alone():
     job.task.complete()
     job.next, job.count = 0, 3
     assert job.go() == (3, ["a=1", "b=1"])
-    assert "a key has 5000 bytes, at most 4096" in headers(job.letters.rows[0])["message"]
+    assert "a key has 5000 bytes, but at most 4096" in headers(job.letters.rows[0])["message"]
 
 
 @pytest.mark.parametrize("key", ["\ud83d", 2**64])
@@ -265,7 +265,7 @@ def test_record_that_makes_a_value_too_large_is_found(values, kept, size):
     job = States(Grow)
     job.task.tolerance = None
     job.task.look_at_sizes(87)
-    with pytest.raises(hf.TooLargeError, match=f"the value of the key 'k' would have {size} bytes, at most 87"):
+    with pytest.raises(hf.TooLargeError, match=f"the value of the key 'k' would have {size} bytes, but at most 87"):
         job.begin(*values).go()
 
 

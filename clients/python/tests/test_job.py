@@ -40,7 +40,7 @@ def test_specification_is_that_of_the_go_client(env):
 
 
 def test_function_that_cannot_be_called_is_refused_before_there_are_records(env):
-    with pytest.raises(hf.JobProgramError, match=r"Process needs an instance of the class: ProcessFunction\(\)"):
+    with pytest.raises(hf.JobProgramError, match=r"Process needs an instance .* class itself: ProcessFunction\(\)"):
         words(env).key_by(str).process(hf.KeyedProcessFunction)
     for wrong in (lambda word, total: word, lambda count: count, lambda: 0):
         with pytest.raises(hf.JobProgramError, match=r" is called with \(value, count\): "):

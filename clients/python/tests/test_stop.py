@@ -38,7 +38,7 @@ def test_stop_finishes_the_record_in_hand(host, kafka, execute, capsys):
     env.stop()
     assert not running.done()
     go_on.set()
-    with pytest.raises(hf.StoppedError, match="waits for another process"):
+    with pytest.raises(hf.StoppedError, match="continues when another process takes over"):
         running.result(30)
     while stream.received.get(timeout=30) is not None:  # until the stream is half-closed
         pass

@@ -437,7 +437,7 @@ def test_what_would_not_come_back_is_named():
     for type_, value, place in ((Seen, seen, ""), (dict[str, list[Seen]], {"a": [Seen(name="b"), seen]}, r" \(at \['a'\]\[1\]\)")):
         state, hand, _, _ = opened(hf.ValueStateDescriptor("s", type_))
         hand("k")
-        with pytest.raises(StateError, match=f"it would come back as something else{place}$"):
+        with pytest.raises(StateError, match=f"the value would be different after being stored and read back{place}$"):
             state.update(value)
 
 
@@ -594,7 +594,7 @@ def test_default_may_be_what_no_state_has():
         state, hand, _, _ = opened(hf.ValueStateDescriptor("s", type_, default=default))
         hand("k")
         assert state.value() is default or state.value() == default == ()
-    with pytest.raises(JobProgramError, match="state 's' cannot keep this list.*it is the default"):
+    with pytest.raises(JobProgramError, match="state 's' cannot keep this list.*that value is the state's default"):
         opened(hf.ValueStateDescriptor("s", list, default=[threading.Lock()]))
     for default in (Line, Color, lambda key: [key]):  # found when the program starts, and not at the first record
         with pytest.raises(JobProgramError, match=r"state 's': default= is called with \(\): missing a required argument"):

@@ -117,7 +117,7 @@ async function converse(address: string, stream: number): Promise<never> {
         deliveries.start(heartbeat.workingFor, () => openStream(session, "DeliveryService/Deliver", token()))
       else deliveries.stop()
     }
-    throw new Error("the stream has ended")
+    throw new Error("the stream to the node has ended")
   } catch (error) {
     const { code = "", text = "" } = request?.status() ?? {}
     const reason = FINAL[code]

@@ -277,7 +277,7 @@ export class Instance implements Context<unknown> {
   }
 
   #time(ms: bigint): number {
-    if (!this.work.time) throw new Error("a function that reads times needs the option time: true, or onTimer")
+    if (!this.work.time) throw new Error("a function that reads timestamps or watermarks needs the option time: true, or onTimer")
     const time = Number(ms)
     return Math.abs(time) >= 2 ** 63 ? time * Infinity : time
   }

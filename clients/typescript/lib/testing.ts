@@ -248,7 +248,7 @@ export class TestRun {
     this.#hasEffects ||= takers.length > 1
     for (const { step, index, argument, keyType } of takers) {
       if (step.function) await this.#take(index, item, !!keyType, argument)
-      else if (step.elsewhere) throw new Error(`the operator "${step.uid}" is elsewhere, and needs a cluster`)
+      else if (step.elsewhere) throw new Error(`the operator "${step.uid}" runs in another program, and needs a cluster`)
       else if (step.builtIn) throw new Error(`the operator "${step.uid}" is built into the nodes, and needs a cluster`)
       else if (step.join?.mergesRows) throw new Error(`the join "${step.uid}" takes changes, and needs a cluster`)
       else await this.#builtin(index, step, item).take(item, argument)

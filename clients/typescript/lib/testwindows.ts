@@ -161,7 +161,7 @@ export const inOrder = (items: Item[], host: Host) =>
 
 export function window(how: Window, key: Item["key"], host: Host): Keyed {
   const { assigner, aggregate, allowedLatenessMs, earlyResultsMs } = how
-  if (earlyResultsMs) throw new Error("early results need a cluster")
+  if (earlyResultsMs) throw new Error("early results of windows need a cluster")
   const fold = async (values: Buffer[]) => {
     if (how.fold !== undefined) return pack([await host.fold(how.fold, pack(values))])
     if (aggregate === Aggregate.UNSPECIFIED) return pack(values)

@@ -137,7 +137,7 @@ func TestMain_BadInput(t *testing.T) {
 		{"config show --config /does/not/exist", exit.Failure, "holdfast: /does/not/exist: no such file or directory; give the path of a file, or none for the defaults\nholdfast: the configuration has 1 problem\n"},
 		{"config show --nonsense", exit.Usage, "holdfast: unknown flag: --nonsense; see `holdfast config show --help`\n"},
 		{"completion csh", exit.Usage, "holdfast: SHELL must be bash, zsh or fish, got \"csh\"; see `holdfast completion --help`\n"},
-		{"context use nowhere", exit.NotFound, "holdfast: there is no context \"nowhere\"; `holdfast context list` shows them\n"},
+		{"context use nowhere", exit.NotFound, "holdfast: there is no context \"nowhere\"; `holdfast context list` shows the contexts\n"},
 		{"version extra", exit.Usage, "holdfast: `holdfast version` takes no arguments; see `holdfast version --help`\n"},
 		{"--address nope list", exit.Usage, "holdfast: the address \"nope\" has no port; write it as host:port; see `holdfast list --help`\n"},
 		{"--address 127.0.0.1:99999 list", exit.Usage, "holdfast: the address \"127.0.0.1:99999\" must be host:port with a port from 1 to 65535; see `holdfast list --help`\n"},

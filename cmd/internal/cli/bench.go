@@ -38,7 +38,7 @@ this program or in PATH. To build it, run this in a clone of Holdfast:
 				return cmd.Help()
 			}
 			if err != nil {
-				return exit.Errorf(exit.Failure, "the measurements are in %s, which is neither beside this program nor in PATH; "+
+				return exit.Errorf(exit.Failure, "the benchmarks are in the program %s, which is neither beside this program nor in PATH; "+
 					"`make build-bench` in a clone of Holdfast builds it", benchProgram)
 			}
 			// Replace this process, so that the benchmark program gets the terminal and the signals, and sets the exit code.

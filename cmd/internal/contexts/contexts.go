@@ -102,7 +102,7 @@ func (f *File) Names() []string { return slices.Sorted(maps.Keys(f.Contexts)) }
 func (f *File) Get(name string) (Context, error) {
 	c, ok := f.Contexts[name]
 	if !ok {
-		return Context{}, exit.Errorf(exit.NotFound, "there is no context %q; `holdfast context list` shows them", name)
+		return Context{}, exit.Errorf(exit.NotFound, "there is no context %q; `holdfast context list` shows the contexts", name)
 	}
 	return c, nil
 }

@@ -68,7 +68,7 @@ func RemoveLocal() error {
 		return err
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return exit.Errorf(exit.Failure, "the record of the current local cluster cannot be removed: %w", err)
+		return exit.Errorf(exit.Failure, "the file that names the current local cluster cannot be removed: %w", err)
 	}
 	return nil
 }

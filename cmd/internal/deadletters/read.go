@@ -105,7 +105,7 @@ func (j *Job) readLetters(ctx context.Context, t topic, replayed map[digest]bool
 func remember(set map[digest]bool, d digest) error {
 	set[d] = true
 	if len(set) > maxDigests {
-		return fmt.Errorf("there are more than %d letters or receipts; give the job a new dead-letter topic", maxDigests)
+		return fmt.Errorf("there are more than %d dead letters or replay receipts; give the job a new dead-letter topic", maxDigests)
 	}
 	return nil
 }

@@ -129,7 +129,7 @@ func (d *demo) nextCheckpoint(ctx context.Context, k *Kill) (int64, error) {
 		}
 	}
 	if ended == 0 {
-		return 0, fmt.Errorf("the history has no checkpoint newer than %d", k.checkpoint)
+		return 0, fmt.Errorf("the checkpoint history has no checkpoint newer than %d", k.checkpoint)
 	}
 	return ended - k.at.UnixMilli(), nil
 }

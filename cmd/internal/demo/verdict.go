@@ -102,7 +102,7 @@ func (d *demo) check(ctx context.Context) error {
 	case !report.OK:
 		return errors.New("the counts are wrong: " + strings.Join(report.Problems, "; "))
 	case report.Records != total:
-		return fmt.Errorf("the topic holds %d records; %d were produced and acknowledged", report.Records, total)
+		return fmt.Errorf("the topic holds %d records, but %d were produced and acknowledged", report.Records, total)
 	}
 	d.good("%d records of %d words: 0 lost, 0 counted twice", report.Records, report.Words)
 	d.then("a separate process read the topic again to check this")

@@ -26,7 +26,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) != 2 {
-		return errors.New("usage: manual DIRECTORY SECONDS, where SECONDS since 1970 are the date of the pages")
+		return errors.New("usage: manual DIRECTORY SECONDS, where SECONDS is the date of the pages, in seconds since 1970")
 	}
 	seconds, err := strconv.ParseInt(args[1], 10, 64)
 	if err != nil {

@@ -140,5 +140,5 @@ func (c *Cluster) find(name string) (*Node, error) {
 		}
 		names = append(names, c.nodes[i].Name)
 	}
-	return nil, exit.Errorf(exit.NotFound, "no node %q in %s; it has %s", name, c.dir, strings.Join(names, ", "))
+	return nil, exit.Errorf(exit.NotFound, "no node %q in %s; the cluster has %s", name, c.dir, strings.Join(names, ", "))
 }

@@ -70,7 +70,7 @@ func Add(in *Input, uid string, spec Spec) (*Output, error) {
 func (op operator) check(spec Spec) error {
 	for _, name := range slices.Sorted(maps.Keys(spec.Properties)) {
 		if name != TypeProperty && !slices.Contains(op.properties, name) {
-			return fmt.Errorf("the operator has no property %.40q; it has %s", name, strings.Join(op.properties, ", "))
+			return fmt.Errorf("the operator has no property %.40q; the operator has %s", name, strings.Join(op.properties, ", "))
 		}
 	}
 	switch {

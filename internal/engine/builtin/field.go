@@ -31,7 +31,7 @@ func checkField(field []byte) error {
 		return nil
 	}
 	if kindNames[field[0]] == "" {
-		return fmt.Errorf("its first byte must be n, s, t or b, got %q", field[0])
+		return fmt.Errorf("the first byte of a sort field must be n, s, t or b, got %q", field[0])
 	}
 	if _, err := strconv.ParseFloat(string(field[1:]), 64); err != nil && !errors.Is(err, strconv.ErrRange) {
 		return fmt.Errorf("%.40q is not a decimal number", field[1:])
@@ -46,7 +46,7 @@ func compareFields(a, b []byte, descending bool) (int, error) {
 	case len(a) == 0 || len(b) == 0:
 		return cmp.Compare(len(b), len(a)), nil
 	case a[0] != b[0]:
-		return 0, fmt.Errorf("it is the %s %.40q in one value and the %s %.40q in another; convert it to one type",
+		return 0, fmt.Errorf("the field is the %s %.40q in one value and the %s %.40q in another; convert the field to one type",
 			kindNames[a[0]], a[1:], kindNames[b[0]], b[1:])
 	case a[0] == kindString:
 		order = bytes.Compare(a, b)

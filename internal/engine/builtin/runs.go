@@ -23,7 +23,7 @@ type runs struct {
 	stored *state.Map[[]byte, []byte]
 }
 
-var errRuns = errors.New("the stored runs of distinct are damaged")
+var errRuns = errors.New("the stored runs of the distinct operator are damaged")
 
 // timeKey encodes a time so that the bytes sort as the times do.
 func timeKey(at int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(at)^1<<63) }

@@ -89,7 +89,7 @@ func TestRanking_KeepsOnlyNRecords(t *testing.T) {
 
 func TestRanking_NamesAFieldThatCannotBeSorted(t *testing.T) {
 	for want, row := range map[string]rounds.Row{
-		`field 1 of its order: it is the number "5" in one value and the string "5" in another`: rowOf("b", "s5"),
+		`field 1 of its order: the field is the number "5" in one value and the string "5" in another`: rowOf("b", "s5"),
 		`"five" is not a decimal number`:  rowOf("b", "nfive"),
 		"must be n, s, t or b":            rowOf("b", "x5"),
 		"must have 1 sort fields, got 2":  rowOf("b", "n1", "n2"),

@@ -75,7 +75,7 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 	return firstResult(results)
 }
 
-var errJobOver = errors.New("another slot ended")
+var errJobOver = errors.New("another task slot of this process has ended")
 
 func slotResult(ended *holdfastv1.JobEnded, err error) error {
 	var fatal *slot.FatalError

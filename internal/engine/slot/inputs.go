@@ -92,7 +92,7 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 		if n := len(m.GetBatch().GetKeyLengths()); n > 0 {
 			edge, known := index[m.GetEdgeId()]
 			if !known {
-				b.Err = fmt.Errorf("the host sent records on the edge %d, which is not an input of this subtask", m.GetEdgeId())
+				b.Err = fmt.Errorf("the state host sent records on the edge %d, which is not an input of this subtask", m.GetEdgeId())
 			} else {
 				b.origins, b.Err = room.fill(&b.Batch, m.GetBatch(), edge)
 			}
@@ -111,7 +111,7 @@ type columnRoom struct {
 	rows []source.Row
 }
 
-var errColumns = errors.New("the host sent a batch whose columns have different lengths")
+var errColumns = errors.New("the state host sent a batch whose columns have different lengths")
 
 // `fill` appends the records of the batch `from` to the batch `to`. Each record keeps the offset that it has in its source.
 func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split int) (origins, error) {

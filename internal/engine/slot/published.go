@@ -36,7 +36,7 @@ func (a *attempt) sendSoon() {
 // `acknowledge` handles a SinkAck (rule 12.3).
 func (p *published) acknowledge(through uint64) error {
 	if through > p.sent {
-		return internalFailure(fmt.Errorf("the host acknowledged output %d, but %d was the last one sent", through, p.sent))
+		return internalFailure(fmt.Errorf("the state host acknowledged output %d, but %d was the last one sent", through, p.sent))
 	}
 	p.kept = max(p.kept, through)
 	p.pace.answered(through, p.sent)

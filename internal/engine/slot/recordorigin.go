@@ -99,7 +99,7 @@ func originSplits(operatorUID string, splits []source.Split) (out []*holdfastv1.
 	return out
 }
 
-var errOrigins = errors.New("the host sent records with inconsistent origins")
+var errOrigins = errors.New("the state host sent records with inconsistent origins")
 
 // takeOrigins reads the origins of a batch from other subtasks.
 func takeOrigins(b *holdfastv1.OutputBatch) (origins, error) {

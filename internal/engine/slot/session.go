@@ -29,7 +29,7 @@ const (
 )
 
 // errAgain ends a stream that should be reopened immediately.
-var errAgain = errors.New("the stream must be opened again")
+var errAgain = errors.New("the stream to the node must be opened again")
 
 // A `session` opens streams one after another, and reads them. The processing goroutine sends through the session, and says which
 // stream each message is for.

@@ -173,7 +173,7 @@ func TestRule12_1_WhatCanNeverBePublishedFails(t *testing.T) {
 		record sink.Record
 		want   string
 	}{
-		"topic":     {sink.Record{Topic: "Other"}, `sink "sink": a record names the topic "Other", but the sink declares ["out" "other" "third"]: the host publishes to declared topics only, so declare it (kafka.Sink.WithTopics)`},
+		"topic":     {sink.Record{Topic: "Other"}, `sink "sink": a record names the topic "Other", but the sink declares ["out" "other" "third"]: the host publishes to declared topics only, so declare the topic (kafka.Sink.WithTopics)`},
 		"partition": {sink.Record{Partition: new(int32(-2))}, `sink "sink": a record names the partition -2; expected a partition number, or nil to partition by key`},
 		"header":    {sink.Record{Headers: []sink.Header{{Key: "\xff"}}}, `sink "sink": a record has a header whose name "\xff" is not valid UTF-8, which Kafka requires`},
 	} {
@@ -297,7 +297,7 @@ func TestRule12_3_AnAnswerToWhatWasNotSent(t *testing.T) {
 	s.SinkAck(5, 1)
 	s.SinkAck(5, 1)
 	s.SinkAck(5, 2)
-	if f := s.Failed(); f.GetFailureClass() != holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL || f.GetError().GetMessage() != "the host acknowledged output 2, but 1 was the last one sent" {
+	if f := s.Failed(); f.GetFailureClass() != holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL || f.GetError().GetMessage() != "the state host acknowledged output 2, but 1 was the last one sent" {
 		t.Errorf("Failed is %v", f)
 	}
 }

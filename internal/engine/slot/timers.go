@@ -201,7 +201,7 @@ type timerQuestion interface {
 	Answer(a *holdfastv1.Timers, until int64) error
 }
 
-var errNoTimers = errors.New("the host's answer to a request for timers has no timer section")
+var errNoTimers = errors.New("the state host's answer to a request for timers has no timer section")
 
 // dueTimers handles the answer to askDue.
 func (g *openGet) dueTimers(v *holdfastv1.Values, now int64) error {

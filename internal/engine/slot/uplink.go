@@ -57,7 +57,7 @@ func (l *uplink) hasRoom(size int) bool {
 // `acknowledge` discards the frames up to and including seq `through`.
 func (l *uplink) acknowledge(through uint64) error {
 	if through > l.lastSeq {
-		return internalFailure(fmt.Errorf("the host acknowledged seq %d, but the last one sent was %d", through, l.lastSeq))
+		return internalFailure(fmt.Errorf("the state host acknowledged seq %d, but the last one sent was %d", through, l.lastSeq))
 	}
 	for len(l.frames) > 0 && l.frames[0].seq <= through {
 		l.bytes -= l.frames[0].bytes

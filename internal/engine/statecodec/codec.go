@@ -205,7 +205,7 @@ func reflectedInt[T any]() Codec[T] {
 				r.SetUint(uint64(n))
 				return v, nil
 			}
-			return v, fmt.Errorf("the stored %d does not fit into %s", n, r.Type())
+			return v, fmt.Errorf("the stored number %d does not fit into %s", n, r.Type())
 		},
 	}
 }

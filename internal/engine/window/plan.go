@@ -38,7 +38,7 @@ const (
 func PlanOf(d *holdfastv1.OperatorDefinition) (plan Plan, err error) {
 	w := d.GetWindows()
 	if max(w.GetSizeMs(), w.GetSlideMs(), w.GetOffsetMs(), w.GetGapMs(), d.GetAllowedLatenessMs(), d.GetEarlyResultsMs()) > MaxMillis {
-		return plan, errors.New("the times of windows must be at most 100 years")
+		return plan, errors.New("the durations that define windows must be at most 100 years")
 	}
 	if overlap := w.GetSizeMs() / max(w.GetSlideMs(), 1); overlap > MaxOverlap {
 		return plan, fmt.Errorf("a record would be in %d sliding windows, but the limit is %d; use a larger slide", overlap, MaxOverlap)

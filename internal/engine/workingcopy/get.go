@@ -95,7 +95,7 @@ func (r *Request) Fill(v *holdfastv1.Values) error {
 	}
 	for i, n := range r.filled {
 		if asked := len(r.entries[i]) + len(r.parts[i]); n != asked {
-			return fmt.Errorf("%w: the last Values ends section %d after %d of %d keys",
+			return fmt.Errorf("%w: the last Values message ends section %d after only %d of %d keys",
 				ErrMalformed, i, n, asked)
 		}
 	}
@@ -106,19 +106,19 @@ func (r *Request) Fill(v *holdfastv1.Values) error {
 func (r *Request) fillSection(sec *holdfastv1.ValueSection) error {
 	i := int(sec.GetSection())
 	if i >= len(r.sections) || sec.GetStateId() != r.sections[i].GetStateId() {
-		return fmt.Errorf("%w: Values has section %d of state %d, which was not asked for",
+		return fmt.Errorf("%w: a Values message has section %d of state %d, which was not asked for",
 			ErrMalformed, i, sec.GetStateId())
 	}
 	waiting := len(r.entries[i]) + len(r.parts[i]) - r.filled[i]
 	found, lengths, values := sec.GetFound(), sec.GetValueLengths(), sec.GetValues()
 	if len(found) > waiting || len(lengths) != len(found) {
-		return fmt.Errorf("%w: Values section %d has %d keys and %d lengths where %d keys are still unanswered",
+		return fmt.Errorf("%w: Values section %d has %d keys and %d lengths, but %d keys are still unanswered",
 			ErrMalformed, i, len(found), len(lengths), waiting)
 	}
 	for k := range found {
 		n := int(lengths[k])
 		if n > len(values) {
-			return fmt.Errorf("%w: Values section %d is shorter than its lengths", ErrMalformed, i)
+			return fmt.Errorf("%w: Values section %d has fewer bytes than its length fields declare", ErrMalformed, i)
 		}
 		if r.parts[i] != nil {
 			p := r.parts[i][r.filled[i]+k]
@@ -132,7 +132,7 @@ func (r *Request) fillSection(sec *holdfastv1.ValueSection) error {
 		values = values[n:]
 	}
 	if len(values) > 0 {
-		return fmt.Errorf("%w: Values section %d is longer than its lengths", ErrMalformed, i)
+		return fmt.Errorf("%w: Values section %d has more bytes than its length fields declare", ErrMalformed, i)
 	}
 	r.filled[i] += len(found)
 	return nil

@@ -58,11 +58,11 @@ func (e Entry) wantPart(part []byte, page bool) *Part {
 // Page returns the content of a page and the start of the next page. `next` is nil after the last page.
 func (p *Part) Page() (part, next []byte, err error) {
 	if len(p.value) < 4 {
-		return nil, nil, fmt.Errorf("%w: a page of %d bytes", ErrMalformed, len(p.value))
+		return nil, nil, fmt.Errorf("%w: a page of %d bytes is too short for its header", ErrMalformed, len(p.value))
 	}
 	n, rest := int(binary.LittleEndian.Uint32(p.value)), p.value[4:]
 	if n > len(rest) {
-		return nil, nil, fmt.Errorf("%w: a page is shorter than its lengths", ErrMalformed)
+		return nil, nil, fmt.Errorf("%w: a page has fewer bytes than its length fields declare", ErrMalformed)
 	}
 	if n > 0 {
 		next = rest[:n]
@@ -105,7 +105,7 @@ func (p *Part) Learn() error {
 	}
 	en, _, err := statevalue.NextEntry(p.value, e.table.rules.State.TTLMs > 0)
 	if err != nil || string(en.Key) != key {
-		return fmt.Errorf("%w: an entry of a map is not the one that was asked for", ErrMalformed)
+		return fmt.Errorf("%w: the answer has a different map entry than the one that was requested", ErrMalformed)
 	}
 	e.setCell(newCell(key, en.Value, en.TimeMs))
 	e.settle()

@@ -76,10 +76,10 @@ func readTimers(a *holdfastv1.Timers, coPartitioned bool) ([]timerChange, error)
 	page := make([]timerChange, len(a.GetLengths()))
 	for i, n := range a.GetLengths() {
 		if int(n) > len(all) {
-			return nil, fmt.Errorf("%w: timers are shorter than their lengths", ErrMalformed)
+			return nil, fmt.Errorf("%w: the timer data has fewer bytes than its length fields declare", ErrMalformed)
 		}
 		if _, ok := readTimer(0, all[:n]); !ok {
-			return nil, fmt.Errorf("%w: a key is not a valid timer", ErrMalformed)
+			return nil, fmt.Errorf("%w: a key in the timer data is not a valid timer", ErrMalformed)
 		}
 		page[i], all = timerChange{raw: all[:n], number: ofHost, set: true}, all[n:]
 		if coPartitioned {

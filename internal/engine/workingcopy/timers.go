@@ -157,7 +157,7 @@ func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
 	t.asks = a.NextMs != nil && a.GetNextMs() <= until
 	switch {
 	case t.asks && len(page) == 0:
-		return fmt.Errorf("%w: the host listed timers only up to %d, but one is due at %d", ErrMalformed, until, a.GetNextMs())
+		return fmt.Errorf("%w: the state host listed timers only up to the time %d, but a timer is due at %d", ErrMalformed, until, a.GetNextMs())
 	case !t.asks && a.NextMs != nil:
 		t.hostNext = min(t.hostNext, a.GetNextMs())
 	}

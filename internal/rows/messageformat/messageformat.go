@@ -68,7 +68,7 @@ func (s *Settings) fill(properties map[string]string, whole any) error {
 	case len(s.Schema) > rows.MaxSchema:
 		return errors.New("registry.schema is larger than 1 MiB")
 	case s.Schema != "" && s.valueFormat() == plainJSON:
-		return fmt.Errorf("the format %s has no registry.schema", s.Format)
+		return fmt.Errorf("the format %s has no registry.schema property", s.Format)
 	case s.valueFormat() == viaRegistry || s.KeyFormat == viaRegistry:
 		return settings.Fill(properties, whole, &s.registry)
 	}

@@ -223,7 +223,7 @@ func (in *Input) Resume(position []byte) error {
 	}
 	for offset-in.offset > int64(len(in.Data)) {
 		if in.EOF {
-			return in.Damaged(errors.New("it ends before the position in the checkpoint"))
+			return in.Damaged(errors.New("the file ends before the position in the checkpoint"))
 		}
 		in.Take(len(in.Data), 0)
 		if err := in.More(); err != nil {

@@ -92,7 +92,7 @@ func Administrators(list string) (grants []*holdfastv1.Grant, err error) {
 // Normalize validates rules, and returns them sorted and without duplicates.
 func Normalize(r *holdfastv1.Rules) (*holdfastv1.Rules, error) {
 	if n := Count(r); n > MaxGrants {
-		return nil, fmt.Errorf("there are %d rules, at most %d are allowed; use groups and patterns", n, MaxGrants)
+		return nil, fmt.Errorf("there are %d rules, but at most %d are allowed; use groups and patterns", n, MaxGrants)
 	}
 	places, err := normalizePlaces(r.GetPlaces())
 	if err != nil {

@@ -180,7 +180,7 @@ const (
 )
 
 // errWrongCopy means that the hash of a peer's copy is wrong.
-var errWrongCopy = errors.New("its copy is damaged")
+var errWrongCopy = errors.New("the other node's copy is damaged")
 
 // fromPeers calls the function `read` for each peer that may have the file, and reports whether one call has succeeded.
 func (f *File) fromPeers(ctx context.Context, read func(Peer) error) bool {

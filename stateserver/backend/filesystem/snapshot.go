@@ -77,7 +77,7 @@ func (sn *snapshot) plan(base *backend.Base, incremental bool) plan {
 // called again.
 func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backend.Base, incremental bool) ([]*holdfastv1.StateHandle, error) {
 	if sn.written {
-		return nil, fmt.Errorf("write the snapshot of checkpoint %d: it is already written", sn.checkpoint)
+		return nil, fmt.Errorf("write the snapshot of checkpoint %d: the snapshot is already written", sn.checkpoint)
 	}
 	p := sn.plan(base, incremental)
 	name := fmt.Sprintf("changes-%d", sn.checkpoint)

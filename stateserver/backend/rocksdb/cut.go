@@ -178,7 +178,7 @@ func (t treeCut) nothingLater(inCut map[string]bool) error {
 				continue
 			}
 			if part := t.fs.prefix + tableName(uint64(x.BackingSSTNum)); inCut[part] {
-				return fmt.Errorf("%s has change %d, but the cut ends with %d", part, x.LargestSeqNum, t.lastSeq)
+				return fmt.Errorf("%s has a change with the sequence number %d, but the checkpoint ends at the sequence number %d", part, x.LargestSeqNum, t.lastSeq)
 			}
 		}
 	}

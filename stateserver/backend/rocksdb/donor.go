@@ -39,7 +39,7 @@ func readDonor(ctx context.Context, files backend.Files, handles []*holdfastv1.S
 		}
 	}
 	if description == nil {
-		return nil, fmt.Errorf("%w: it has no part %s", backend.ErrDamaged, metaName)
+		return nil, fmt.Errorf("%w: the snapshot has no part %s", backend.ErrDamaged, metaName)
 	}
 	content, err := readPart(ctx, files, description)
 	if err == nil {

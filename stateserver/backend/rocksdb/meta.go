@@ -75,7 +75,7 @@ func parseMeta(content []byte) (*meta, error) {
 	m := &meta{}
 	err := json.Unmarshal(content, m)
 	if err == nil && m.Version != oneTree && m.Version != severalTrees {
-		err = fmt.Errorf("it has version %d, but this node reads up to %d", m.Version, severalTrees)
+		err = fmt.Errorf("the snapshot has version %d, but this node reads up to %d", m.Version, severalTrees)
 	}
 	if err == nil {
 		m.Space, err = m.Space.Normalize()
@@ -102,12 +102,12 @@ func (m *meta) check() error {
 		trees[t.ID] = true
 		for name := range t.Files {
 			if !smallRE.MatchString(name) {
-				return fmt.Errorf("it names the invalid file %q", name)
+				return fmt.Errorf("the snapshot names the invalid file %q", name)
 			}
 		}
 	}
 	if len(m.Spans) != len(m.Space.States) {
-		return fmt.Errorf("it has spans for %d of %d states", len(m.Spans), len(m.Space.States))
+		return fmt.Errorf("the snapshot has key spans for %d of %d states", len(m.Spans), len(m.Space.States))
 	}
 	for i, spans := range m.Spans {
 		at, ok := groupStart(m.Space.Start), true

@@ -107,7 +107,7 @@ func (s *State) Maintain(nowMs int64) (more bool) {
 	return s.sweepByClock(nowMs) || folds
 }
 
-var errClosed = errors.New("it is closed")
+var errClosed = errors.New("the state is closed")
 
 // Close implements backend.State.
 func (s *State) Close() error {

@@ -92,10 +92,10 @@ func (k *coordinators) find(ctx context.Context, typ int8) (int32, error) {
 	defer cancel()
 	resp, err := req.RequestWith(ctx, k.c.kafka)
 	if err != nil {
-		return 0, fmt.Errorf("find its coordinator: %w", err)
+		return 0, fmt.Errorf("find the group coordinator: %w", err)
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		return 0, fmt.Errorf("find its coordinator: %w", err)
+		return 0, fmt.Errorf("find the group coordinator: %w", err)
 	}
 	return resp.NodeID, nil
 }

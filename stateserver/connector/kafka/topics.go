@@ -139,7 +139,7 @@ var ErrTopicStays = errors.New("the topic stays")
 // delete a new topic with the same name. A topic that does not exist is not an error. Retry after any error except [ErrTopicStays].
 func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byte) error {
 	if len(created) == 0 {
-		return fmt.Errorf("%w: there is no record that the job created %q: it existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)
+		return fmt.Errorf("%w: the job is not known to have created %q: the topic existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.settings.RequestTimeout)
 	defer cancel()

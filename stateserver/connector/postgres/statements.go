@@ -16,7 +16,7 @@ import (
 )
 
 // errSameKey means that two keys differ as text but are equal in the database, so that their changes were not folded.
-var errSameKey = errors.New("two keys are equal")
+var errSameKey = errors.New("two rows have equal keys")
 
 // errOtherIdentity is the failure of a row that would update an identity column.
 var errOtherIdentity = rows.Reject("the stored row has another value in a column that is GENERATED ALWAYS AS IDENTITY, which no update can set")

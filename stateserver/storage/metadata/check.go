@@ -31,7 +31,7 @@ func Check(m *holdfastv1.CheckpointMetadata) error {
 			return errors.New("an operator has no uid")
 		}
 		if seen[uid] {
-			return fmt.Errorf("operator %s is there twice", uid)
+			return fmt.Errorf("operator %s is there twice in the manifest", uid)
 		}
 		seen[uid] = true
 		if err := checkOperator(m, o); err != nil {
@@ -66,7 +66,7 @@ func checkOperator(m *holdfastv1.CheckpointMetadata, o *holdfastv1.OperatorSnaps
 	index, end := map[uint32]bool{}, uint32(0)
 	for _, s := range subtasks {
 		if s.GetIndex() >= parallelism || index[s.GetIndex()] {
-			return fmt.Errorf("subtask %d is there twice, or is not one of %d subtasks", s.GetIndex(), parallelism)
+			return fmt.Errorf("subtask %d is there twice in the manifest, or is not one of %d subtasks", s.GetIndex(), parallelism)
 		}
 		index[s.GetIndex()] = true
 		if s.GetKeyGroupStart() > s.GetKeyGroupEnd() || s.GetKeyGroupEnd() > groups {
@@ -124,9 +124,9 @@ func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) erro
 	if m.GetKind() == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {
 		switch {
 		case shared:
-			return fmt.Errorf("the file %s of a savepoint is shared with others", file)
+			return fmt.Errorf("the file %s of a savepoint is shared with other snapshots", file)
 		case file == storage.MetadataName:
-			return fmt.Errorf("the manifest %s is named as a file of a state", file)
+			return fmt.Errorf("the manifest %s is also listed as a file of a state", file)
 		}
 		return nil
 	}
@@ -134,11 +134,11 @@ func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) erro
 	dir, _, _ := strings.Cut(file, "/")
 	switch {
 	case file == nameIn(own):
-		return fmt.Errorf("the manifest %s is named as a file of a state", file)
+		return fmt.Errorf("the manifest %s is also listed as a file of a state", file)
 	case shared && dir != storage.SharedDir:
 		return fmt.Errorf("the file %s is shared, but not in %s/", file, storage.SharedDir)
 	case !shared && dir != own && dir != storage.TaskOwnedDir:
-		return fmt.Errorf("the file %s is the checkpoint's own, but in neither %s/ nor %s/", file, own, storage.TaskOwnedDir)
+		return fmt.Errorf("the file %s belongs only to this checkpoint, but is in neither %s/ nor %s/", file, own, storage.TaskOwnedDir)
 	}
 	return nil
 }

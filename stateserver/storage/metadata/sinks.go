@@ -19,7 +19,7 @@ func checkSinks(m *holdfastv1.CheckpointMetadata) error {
 	seen := map[string]bool{}
 	for _, s := range m.GetSinks() {
 		if seen[s.GetId()] {
-			return fmt.Errorf("sink %s is there twice", s.GetId())
+			return fmt.Errorf("sink %s is there twice in the manifest", s.GetId())
 		}
 		seen[s.GetId()] = true
 		if err := checkSink(m, s); err != nil {

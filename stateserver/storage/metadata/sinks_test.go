@@ -46,7 +46,7 @@ func TestCheck_Sinks(t *testing.T) {
 		"another directory":     {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[1] = fileUnit(6, 5, "chk-6/x") }, "in neither"},
 		"out of the directory":  {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[1] = fileUnit(6, 5, "../x") }, "handle of a file"},
 		"a URL":                 {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[1] = fileUnit(6, 5, "file:///x") }, "handle of a file"},
-		"shared by a savepoint": {func(m *holdfastv1.CheckpointMetadata) { m.Kind = savepoint }, "shared with others"},
+		"shared by a savepoint": {func(m *holdfastv1.CheckpointMetadata) { m.Kind = savepoint }, "shared with other snapshots"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			spec := &holdfastv1.SinkSpec{Connector: "kafka", Topics: []string{"out"}}

@@ -139,7 +139,7 @@ func ask(cc *credentials.CredContext, s source) (credentials.Value, error) {
 	}
 	v, err := s.RetrieveWithCredContext(&with)
 	if err == nil && (v.AccessKeyID == "" || v.SecretAccessKey == "") {
-		err = errors.New("it has none")
+		err = errors.New("the provider returned no access key or no secret key")
 	}
 	return v, err
 }

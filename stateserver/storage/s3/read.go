@@ -61,7 +61,7 @@ func (b *bucket) openNothing(ctx context.Context, name string, offset int64) (io
 	if offset > info.Size {
 		return nil, &storage.Error{
 			Op: "read", URL: storage.JoinURL(b.url, name), Kind: storage.ErrCorrupt,
-			Err: fmt.Errorf("it has only %d bytes, so byte %d cannot be read", info.Size, offset),
+			Err: fmt.Errorf("the object has only %d bytes, so byte %d cannot be read", info.Size, offset),
 		}
 	}
 	return io.NopCloser(bytes.NewReader(nil)), nil
@@ -81,7 +81,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	switch {
 	case errors.Is(err, io.EOF) && r.left > 0:
 		return n, &storage.Error{
-			Op: "read", URL: storage.JoinURL(r.b.url, r.name), Kind: storage.ErrCorrupt, Err: fmt.Errorf("it ends %d bytes too early", r.left),
+			Op: "read", URL: storage.JoinURL(r.b.url, r.name), Kind: storage.ErrCorrupt, Err: fmt.Errorf("the object ends %d bytes too early", r.left),
 		}
 	case errors.Is(err, io.EOF):
 		return n, io.EOF

@@ -153,7 +153,7 @@ func (a *Commands) tokenRevokeCommand(file *string) *cobra.Command {
 			err := setup.ChangeTokens(file, func(all []tokens.Entry) ([]tokens.Entry, error) {
 				meant := func(e tokens.Entry) bool { return e.Name == args[0] || viewToken(e).ID == args[0] }
 				if revoked = slices.DeleteFunc(slices.Clone(all), func(e tokens.Entry) bool { return !meant(e) }); len(revoked) == 0 {
-					return nil, exit.Errorf(exit.NotFound, "%s has no token named %q; `holdfast token list` shows them", file, args[0])
+					return nil, exit.Errorf(exit.NotFound, "%s has no token named %q; `holdfast token list` shows the tokens", file, args[0])
 				}
 				return slices.DeleteFunc(all, meant), nil
 			})

@@ -281,7 +281,7 @@ second.`,
 				return p.Place == f.reads+f.writes && p.Write == (f.writes != "") && jobs(p.Jobs)
 			})
 			if rules.Count(r) == before {
-				return exit.Errorf(exit.NotFound, "there is no such rule, so nothing was revoked; `holdfast rules list` shows them")
+				return exit.Errorf(exit.NotFound, "there is no such rule, so nothing was revoked; `holdfast rules list` shows the rules")
 			}
 			return nil
 		}, err

@@ -160,7 +160,7 @@ func (a *Commands) growLocal(ctx context.Context, c *nodes.Cluster) error {
 		return err
 	}
 	if _, err := a.addNode(ctx, n.PeerAddress, ""); err != nil {
-		return fmt.Errorf("node %s runs and is not a member yet; `holdfast cluster add %s` tries again: %w", n.Name, n.PeerAddress, err)
+		return fmt.Errorf("node %s is running but is not a member yet; `holdfast cluster add %s` tries again: %w", n.Name, n.PeerAddress, err)
 	}
 	if err := c.WaitServing(ctx, servingLimit, n.Name); err != nil {
 		return err

@@ -47,7 +47,7 @@ declares.`,
 	cmd.Flags().BoolVar(&reset, "reset", false, "return to the parallelism that the program declares")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
 		if (parallelism == 0) != reset {
-			return exit.Errorf(exit.Usage, "`%s` needs -p with a number from 1, or --reset; see `%s --help`", cmd.CommandPath(), cmd.CommandPath())
+			return exit.Errorf(exit.Usage, "`%s` needs -p with a number of at least 1, or --reset; see `%s --help`", cmd.CommandPath(), cmd.CommandPath())
 		}
 		request := &holdfastv1.RescaleRequest{Job: args[0], RequestId: jobs.RequestID(), Parallelism: parallelism}
 		if len(args) > 1 {

@@ -243,7 +243,7 @@ func firstInLine(list []view.Sink, job string, names []string) (chosen []view.Si
 			chosen = append(chosen, s)
 		}
 		if !found {
-			return nil, exit.Errorf(exit.NotFound, "%s has no unfinished sink %s; `holdfast sink list %s` shows them", job, name, job)
+			return nil, exit.Errorf(exit.NotFound, "%s has no unfinished sink %s; `holdfast sink list %s` shows the sinks", job, name, job)
 		}
 	}
 	return chosen, nil

@@ -184,7 +184,7 @@ func chooseSinks(list []view.Sink, job string, names []string) (chosen []view.Si
 			}
 		}
 		if len(chosen) == 0 {
-			return nil, exit.Errorf(exit.Refused, "no sink of %s needs a decision; `holdfast sink list %s` shows them", job, job)
+			return nil, exit.Errorf(exit.Refused, "no sink of %s needs a decision; `holdfast sink list %s` shows the sinks", job, job)
 		}
 		return chosen, nil
 	}

@@ -145,7 +145,7 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     /** Throws unless both streams encode equal keys as the same bytes. */
     void checkKeysOf(DataStream<?> other) {
         if (!(other instanceof KeyedStream<?, ?> keyed) || !keyType.name().equals(keyed.keyType.name())) {
-            throw new IllegalArgumentException("both streams need keys, of one type: name it in keyBy(selector, type)");
+            throw new IllegalArgumentException("both streams need keys, of one type: name that type in keyBy(selector, type)");
         }
     }
 

@@ -15,8 +15,8 @@ public final class AsyncRetryStrategies {
 
         public ExponentialBackoffDelayRetryStrategyBuilder(int maxAttempts, long initialDelay, long maxRetryDelay, double multiplier) {
             if (maxAttempts < 1 || initialDelay < 0 || maxRetryDelay < initialDelay || !(multiplier >= 1)) {
-                throw new IllegalArgumentException(("a retry needs at least 1 attempt and delays that are not negative and do not shrink, "
-                        + "got %d attempts, and %d to %d ms by the factor %s")
+                throw new IllegalArgumentException(("a retry needs at least 1 attempt. Its delays must not be negative or shrink. "
+                        + "Got maxAttempts=%d, initialDelay=%d ms, maxRetryDelay=%d ms, multiplier=%s")
                         .formatted(maxAttempts, initialDelay, maxRetryDelay, multiplier));
             }
             retries = maxAttempts;

@@ -145,7 +145,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
                     throw e;
                 } else if (!retries && runner.hasEffects) {
                     throw new UnsupportedOperationException("a record has failed after earlier operators had changed state for it or had "
-                            + "sent it several ways. Undoing that needs a cluster", e);
+                            + "sent it to several outputs. Undoing those effects needs a cluster", e);
                 } else if (!retries) {
                     runner.failures.add(e);
                     return null;

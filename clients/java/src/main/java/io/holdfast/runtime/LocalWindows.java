@@ -55,7 +55,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
         aligned = new AlignedWindows(assigner);
         lateness = step.getWindow().getAllowedLatenessMs();
         if (step.getWindow().getEarlyResultsMs() > 0) {
-            throw new UnsupportedOperationException("early results need a cluster");
+            throw new UnsupportedOperationException("early results of windows need a cluster");
         }
     }
 

@@ -92,7 +92,7 @@ final class Tagged {
             return (value, form) -> {
                 try {
                     if (form == Form.UNCHECKED) {
-                        throw new Loss("its class does not reveal its full type");
+                        throw new Loss("the value's class does not reveal its full type");
                     }
                     return tag(EXACT, Exact.encode(value));
                 } catch (Loss loss) {

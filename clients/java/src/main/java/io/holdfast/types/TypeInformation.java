@@ -241,7 +241,7 @@ public final class TypeInformation<T> {
         while (in.hasRemaining()) {
             int size = in.remaining() < Integer.BYTES ? Integer.MAX_VALUE : in.getInt();
             if (size < -1 || size > in.remaining()) {
-                throw new IOException("a list ends within an element");
+                throw new IOException("the encoded list is truncated: the list ends within an element");
             }
             values.add(size < 0 ? null : decoder.decode(data, in.position(), size));
             in.position(in.position() + Math.max(size, 0));

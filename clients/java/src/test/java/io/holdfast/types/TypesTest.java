@@ -116,7 +116,7 @@ class TypesTest {
                 assertEquals(all.subList(0, whole), Types.STRING.asList().decode(bytes, 0, length));
                 whole++;
             } catch (IOException e) {
-                assertEquals("a list ends within an element", e.getMessage());
+                assertEquals("the encoded list is truncated: the list ends within an element", e.getMessage());
             }
         }
         assertEquals(all.size() + 1, whole);
