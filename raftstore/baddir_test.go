@@ -314,7 +314,7 @@ func TestOpen_BadSeed(t *testing.T) {
 		{"empty", cutFile(seedFile, 0), "truncated after 0 bytes of state, at byte 0 of the file"},
 		{"of garbage", put(seedFile, "GET / HTTP/1.1"), "not a snapshot"},
 		{"with a wrong byte", flip(seedFile, 40), "the checksum of the chunk is wrong, after 0 bytes of state and before byte # of the file"},
-		{"of another file", copyFrom(otherSeed(t, file.Bytes()), seedFile), "it has index 1099511627776, but node.json says #"},
+		{"of another file", copyFrom(otherSeed(t, file.Bytes()), seedFile), "the snapshot has index 1099511627776, but node.json says #"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := testConfig(t)

@@ -85,7 +85,7 @@ func BoundAddress(listen string, bound net.Addr) string {
 func ListenError(key, address string, err error) error {
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
-		return fmt.Errorf("%s: %s is in use by another process: stop that process, or set %s to another host:port; port 0 takes a free one: %w", key, address, key, err)
+		return fmt.Errorf("%s: %s is in use by another process: stop that process, or set %s to another host:port; port 0 picks a free port: %w", key, address, key, err)
 	case errors.Is(err, unix.EADDRNOTAVAIL):
 		return fmt.Errorf("%s: %s is not an address of this machine: set %s to one that is: %w", key, address, key, err)
 	case errors.Is(err, unix.EACCES):

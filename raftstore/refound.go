@@ -140,7 +140,7 @@ func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.Snapshot
 	defer in.Close()
 	r, err := newSnapshotReader(in)
 	if err == nil && (r.header.Index != seed.Index || r.header.Term != seed.Term) {
-		err = fmt.Errorf("it has index %d, but %s says %d", r.header.Index, identityFile, seed.Index)
+		err = fmt.Errorf("the snapshot has index %d, but %s says %d", r.header.Index, identityFile, seed.Index)
 	}
 	if err != nil {
 		return badSeed(n.dir.file(seedFile), err)

@@ -180,8 +180,8 @@ func TestBadStart_Surroundings(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	mnt := t.TempDir()
 	for _, b := range []badStart{
-		{name: "port in use", start: start{args: []string{"--listen", port}}, code: 1, want: "holdfastd: listen: " + port + " is in use by another process: stop that process, or set listen to another host:port; port 0 takes a free one: listen tcp " + port + ": bind: address already in use"},
-		{name: "peer port in use", start: start{args: []string{"--peer-listen", port}}, code: 1, want: "holdfastd: peer-listen: " + port + " is in use by another process: stop that process, or set peer-listen to another host:port; port 0 takes a free one: listen tcp " + port + ": bind: address already in use"},
+		{name: "port in use", start: start{args: []string{"--listen", port}}, code: 1, want: "holdfastd: listen: " + port + " is in use by another process: stop that process, or set listen to another host:port; port 0 picks a free port: listen tcp " + port + ": bind: address already in use"},
+		{name: "peer port in use", start: start{args: []string{"--peer-listen", port}}, code: 1, want: "holdfastd: peer-listen: " + port + " is in use by another process: stop that process, or set peer-listen to another host:port; port 0 picks a free port: listen tcp " + port + ": bind: address already in use"},
 		{name: "directory in use", start: start{args: []string{"--data-dir", dir}}, code: 1, want: "holdfastd: raftstore: data directory is in use by another process: " + dir + ": stop that process, or give another directory"},
 		{name: "directory of another cluster", start: start{args: []string{"--data-dir", foreignDir, "--name", "n1", list}}, code: 1,
 			want: "holdfastd: raftstore: belongs to another cluster: the data directory " + foreignDir + " belongs to cluster #, but n2 at " + foreign.PeerAddress + ", which is in initial-cluster, belongs to cluster #: " +

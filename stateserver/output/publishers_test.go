@@ -46,7 +46,7 @@ func TestCheckSinkProperties_AllAtOnce(t *testing.T) {
 	}
 	spec.Operators[0].Sink.Properties["acks"] = "1"
 	_, e = CheckProperties(spec, 2)
-	if m := e.GetMessage(); !strings.Contains(m, `sink "a": acks = "1"`) || !strings.Contains(m, `; sink "b": partitioner needs cluster version 3`) {
+	if m := e.GetMessage(); !strings.Contains(m, `sink "a": acks = "1"`) || !strings.Contains(m, `; sink "b": the property partitioner needs cluster version 3`) {
 		t.Errorf("the error is %v", e)
 	}
 }

@@ -47,7 +47,7 @@ func (m Marker) Text(sink string) string {
 // marker belongs to somebody else or to another version.
 func ParseMarker(sink string, offset int64, metadata string) (Marker, error) {
 	if len(metadata) > maxMetadata {
-		return Marker{}, fmt.Errorf("its metadata is too long: %d bytes", len(metadata))
+		return Marker{}, fmt.Errorf("the marker's metadata is too long: %d bytes", len(metadata))
 	}
 	var t markerText
 	if err := json.Unmarshal([]byte(metadata), &t); err != nil {
@@ -55,15 +55,15 @@ func ParseMarker(sink string, offset int64, metadata string) (Marker, error) {
 	}
 	switch {
 	case t.Format != markerFormat:
-		return Marker{}, fmt.Errorf("its format is %d, but this version reads %d", t.Format, markerFormat)
+		return Marker{}, fmt.Errorf("the marker's format is %d, but this version reads %d", t.Format, markerFormat)
 	case t.Sink != sink:
-		return Marker{}, fmt.Errorf("it belongs to the sink %.200q", t.Sink)
+		return Marker{}, fmt.Errorf("the marker belongs to the sink %.200q", t.Sink)
 	case offset < 0 || uint64(offset) != t.N:
 		return Marker{}, fmt.Errorf("the offset is %d, but the metadata says %d", offset, t.N)
 	}
 	hash, err := hex.DecodeString(t.Hash)
 	if err != nil || len(hash) != 0 && len(hash) != 32 {
-		return Marker{}, fmt.Errorf("its hash %.100q is invalid", t.Hash)
+		return Marker{}, fmt.Errorf("the marker's hash %.100q is invalid", t.Hash)
 	}
 	if len(hash) == 0 {
 		hash = nil

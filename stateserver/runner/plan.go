@@ -129,15 +129,15 @@ func checkPlan(plan *simplev1.Plan) error {
 	}
 	switch n := len(plan.GetSteps()); {
 	case n == 0 || n > maxSteps:
-		return fmt.Errorf("it has %d steps, but must have 1 to %d", n, maxSteps)
+		return fmt.Errorf("the plan has %d steps, but must have 1 to %d", n, maxSteps)
 	case inputs > maxInputs:
-		return fmt.Errorf("its steps have %d inputs, but the limit is %d", inputs, maxInputs)
+		return fmt.Errorf("the plan's steps have %d inputs, but the limit is %d", inputs, maxInputs)
 	case len(plan.GetEnvironment()) > maxVariables || len(plan.GetSettings()) > maxVariables:
-		return fmt.Errorf("it has more than %d variables or settings", maxVariables)
+		return fmt.Errorf("the plan has more than %d variables or settings", maxVariables)
 	case len(plan.GetRelease()) > maxName || len(plan.GetClient()) > maxName:
 		return fmt.Errorf("its release name and its client name may have at most %d bytes each", maxName)
 	case plan.GetAttach() && plan.GetSubmitted() != nil:
-		return errors.New("it sets both attach and submitted, but may set only one")
+		return errors.New("the plan sets both attach and submitted, but may set only one")
 	}
 	return nil
 }
@@ -323,7 +323,7 @@ func (b *planner) arguments(s *simplev1.Step) (arguments []chain.Input[row], err
 		inputs[in.GetArgument()] = append(inputs[in.GetArgument()], in)
 	}
 	if len(inputs[0]) == 0 && len(inputs[1]) > 0 {
-		return nil, errors.New("it has inputs for argument 1, but none for argument 0")
+		return nil, errors.New("the step has inputs for argument 1, but none for argument 0")
 	}
 	if len(inputs[1]) > 0 && isKeyed(inputs[0][0]) && isKeyed(inputs[1][0]) && keyType(inputs[0][0]) != keyType(inputs[1][0]) {
 		return nil, fmt.Errorf("the keys of its arguments must have the same type, got %.20q and %.20q", keyType(inputs[0][0]), keyType(inputs[1][0]))

@@ -29,8 +29,8 @@ func TestPlans_AreRefusedWithTheCause(t *testing.T) {
 		kafka  = `topics: "in" properties { key: "bootstrap.servers" value: "127.0.0.1:1" }`
 	)
 	for _, v := range [][2]string{
-		{``, "it has 0 steps"},
-		{strings.Repeat(source, 1001), "it has 1001 steps"},
+		{``, "the plan has 0 steps"},
+		{strings.Repeat(source, 1001), "the plan has 1001 steps"},
 		{`steps {}`, `step 0 ("step-0"): this node does not know the kind`},
 		{`steps { uid: "f" inputs { step: 0 } function {} }`, `step 0 ("f"): it takes output 0 of step 0`},
 		{`steps { given_source { records { count: 4000000000 } } }`, "have no values"},

@@ -23,7 +23,7 @@ var operatorKinds = map[simplev1.StateKind]holdfastv1.OperatorStateMode{
 	simplev1.StateKind_STATE_KIND_BROADCAST:     holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST,
 }
 
-var errStates = fmt.Errorf("it has more than %d states", maxStates)
+var errStates = fmt.Errorf("the function has more than %d states", maxStates)
 
 // keyedStates builds the same state descriptors as the Go client. Names and types are validated with the submission.
 func keyedStates(states []*simplev1.State) (all []*holdfastv1.StateDescriptor, err error) {

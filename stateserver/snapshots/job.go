@@ -70,7 +70,7 @@ func (j *job) subtask(head string, index uint32) (coordinator.SubtaskRange, coor
 	if v := vertexOf(j.snap, head); v != nil && int(index) < len(v.Subtasks) {
 		return v.Subtasks[index], v.Spaces[index], nil
 	}
-	return coordinator.SubtaskRange{}, coordinator.Space{}, fmt.Errorf("%w: job %s has no subtask %d of operator %q", backend.ErrDamaged, j.snap.JobID, index, head)
+	return coordinator.SubtaskRange{}, coordinator.Space{}, fmt.Errorf("%w: job %s has no subtask %d for operator %q", backend.ErrDamaged, j.snap.JobID, index, head)
 }
 
 // `entries` returns the entries of all states of a subtask, with their original state numbers.

@@ -49,7 +49,7 @@ func (r Roots) Find(dir Location) (root Location, err error) {
 	case len(r.list) == 0:
 		return root, fmt.Errorf("%w: directory %s: this node allows no directory; set storage.allowed-roots on every node", ErrRefused, dir)
 	default:
-		return root, fmt.Errorf("%w: directory %s is not below an allowed root (%s); name one below it, or add a root to storage.allowed-roots on every node",
+		return root, fmt.Errorf("%w: directory %s is not below an allowed root (%s); choose a directory below such a root, or add a root to storage.allowed-roots on every node",
 			ErrRefused, dir, r)
 	}
 }

@@ -61,7 +61,7 @@ func TestRoots_Table(t *testing.T) {
 		{url: `file:///ckpt\..\x`, kind: storage.ErrInvalidName, text: `has the character '\\'`},
 		{url: "s3://key:secret@bucket/a", kind: storage.ErrInvalidName, text: "has a user in it; put credentials in the configuration or the environment of the nodes"},
 		{url: "gs://bucket/a", kind: storage.ErrUnknownScheme, text: `unknown scheme: directory gs://bucket/a has the scheme "gs"; the schemes are file, hdfs, s3`},
-		{url: "file:///ckptx", kind: storage.ErrRefused, text: "refused: directory file:///ckptx is not below an allowed root (file:///ckpt, s3://bucket/a, s3://bucket/a/b, hdfs://nn:8020); name one below it, or add a root to storage.allowed-roots on every node"},
+		{url: "file:///ckptx", kind: storage.ErrRefused, text: "refused: directory file:///ckptx is not below an allowed root (file:///ckpt, s3://bucket/a, s3://bucket/a/b, hdfs://nn:8020); choose a directory below such a root, or add a root to storage.allowed-roots on every node"},
 		{url: "file:///", kind: storage.ErrRefused, text: "is not below an allowed root"},
 		{url: "s3://bucket", kind: storage.ErrRefused, text: "is not below an allowed root"},
 		{url: "s3://other/a", kind: storage.ErrRefused, text: "is not below an allowed root"},

@@ -335,8 +335,8 @@ class Tolerance:
         else:
             return
         raise Failure(
-            f"{what}, which is more than execution.record-errors.{name} allows; the last one: {message(record, why)}. If "
-            "a service that they need is down, restore it. To skip them, raise that limit. Then start the "
+            f"{what}, which is more than execution.record-errors.{name} allows; the last failure: {message(record, why)}. If "
+            "a service that the records need is down, restore it. To skip these records, raise that limit. Then start the "
             f"program again or run `holdfast resume {self._job}`",
             errors.ERROR_REASON_TOO_MANY_FAILED_RECORDS, pb.FAILURE_CLASS_USER, **metadata(record, why), stack=stack(why.error),
         )

@@ -158,7 +158,7 @@ class Node:
         """Builds the head of a chain whose records come from other subtasks."""
         for edge in edges:
             if edge.operator_uid != self.uid or edge.input >= len(self.inputs):
-                raise JobProgramError(f"this program has no input {edge.input} of operator {edge.operator_uid!r}")
+                raise JobProgramError(f"operator {edge.operator_uid!r} has no input {edge.input} in this program")
             given = self.inputs[edge.input]
             slot = task.totals.slot()
             self.takes(task, slot)

@@ -116,7 +116,7 @@ class Operator:
             return self.task.state_ids[self.uid, name]
         except KeyError:
             raise StateError(
-                f"the job has no state {name!r} of operator {self.uid!r}: declare the state in every call of open"
+                f"the job has no state {name!r} for operator {self.uid!r}: declare the state in every call of open"
             ) from None
 
     def hand(self, key: Any, task: Any) -> None:

@@ -369,7 +369,7 @@ class Session:
         if not held or 0 < fenced.attempt < held:
             return False
         if fenced.attempt == held:
-            raise Leave("the attempt has another token than the one that this process holds")
+            raise Leave("the attempt has a fencing token that this process does not hold")
         self.release(held)
         return True
 

@@ -284,7 +284,7 @@ def _windows(size: Duration, slide: Duration, offset: Duration, zone: str | tzin
     shift = milliseconds("the offset of windows", offset, -(1 << 62))
     if zone is not None and size % slide:
         raise JobProgramError(
-            f"in a time zone the size of windows must be a multiple of their slide, but {size} ms is not a multiple of {slide} ms"
+            f"with a time zone, the window size must be a multiple of the slide, but {size} ms is not a multiple of {slide} ms"
         )
     if abs(shift) >= slide:
         what = "size" if slide == size else "slide"

@@ -58,7 +58,7 @@ export function windowsAt(by: WindowAssigner, time: number): Bounds[] {
     for (let start = last; start > time - size; start -= slide) windows.unshift({ start, end: start + size })
     return windows
   }
-  if (size % slide) throw new RangeError("in a time zone the size of windows must be a multiple of their slide")
+  if (size % slide) throw new RangeError("with a time zone, the window size must be a multiple of the slide")
   for (let first = sliceAt(by, time); windows.length < size / slide; first = sliceAt(by, first.start - 1)) {
     let { end } = first
     for (let more = size / slide - 1; more > 0; more--) end = sliceAt(by, end).end

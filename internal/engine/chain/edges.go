@@ -263,7 +263,7 @@ func (n *Node) Receivers(b *Builder) (takes []func(value []byte) error, err erro
 	for _, e := range b.Runtime.Inputs() {
 		in := n.input(e)
 		if in == nil {
-			return nil, fmt.Errorf("this program has no input %d of operator %q", e.GetInput(), e.GetOperatorUid())
+			return nil, fmt.Errorf("this program does not define input %d of operator %q", e.GetInput(), e.GetOperatorUid())
 		}
 		take, err := in.Receive(b)
 		if err != nil {

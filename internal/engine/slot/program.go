@@ -210,7 +210,7 @@ func (rt *Runtime) Table(operatorUID, stateName string) (*workingcopy.Table, err
 			return rt.a.store.Table(id.GetId()), nil
 		}
 	}
-	return nil, fmt.Errorf("the job has no state %q of operator %q; was it declared when the job was submitted?",
+	return nil, fmt.Errorf("the job has no state %q for operator %q; was it declared when the job was submitted?",
 		stateName, operatorUID)
 }
 

@@ -179,7 +179,7 @@ func (r *reader) fenced(msg *holdfastv1.HostMessage, f *holdfastv1.Fenced) error
 	case held == 0:
 		return nil
 	case f.GetAttempt() == held:
-		return fmt.Errorf("the attempt has another token than the one that this process holds: %w", errAgain)
+		return fmt.Errorf("the attempt has a fencing token that this process does not hold: %w", errAgain)
 	case !fencedAway(held, f.GetAttempt()):
 		return nil
 	}

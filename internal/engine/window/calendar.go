@@ -29,7 +29,7 @@ func newMonths(months int, offset time.Duration, zone *time.Location) (*Aligned,
 	case months != 1 && months != 3 && months != 12:
 		return nil, fmt.Errorf("calendar windows must have 1, 3 or 12 months, got %d", months)
 	case offset < 0 || offset >= shortestMonth:
-		return nil, fmt.Errorf("the offset of months, quarters and years must be at least 0 and less than 28 days, got %v", offset)
+		return nil, fmt.Errorf("the offset of a monthly, quarterly or yearly window must be at least 0 and less than 28 days, got %v", offset)
 	case zone == nil:
 		zone = time.UTC
 	}

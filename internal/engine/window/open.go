@@ -71,8 +71,8 @@ const windowsState = "windows-"
 // followed by a colon and the start of the window if only the window's provisional inputs have changed.
 const earlyTimers, revisionTimers = "early", "revise:"
 
-// mostClosedParts is how many parts of closed windows a key may keep for revisions. Beyond this number, the operator asks the host
-// to advance data time, because every new value of the key copies all its parts.
+// mostClosedParts limits how many parts of closed windows a key keeps for revisions, because each new value copies all parts of its
+// key. Above the limit, the operator asks the host to advance data time, so that old parts can be dropped.
 const mostClosedParts = 1024
 
 func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]) (*openWindows[T, V], error) {

@@ -250,7 +250,7 @@ func (s *State) fetchFirst(ctx context.Context, budget int64) error {
 	return g.Wait()
 }
 
-// startTree opens a tree. For a working state it then excises the foreign keys, and requests a background download of the remaining
+// startTree opens a tree. For a working state it then excises the key ranges in `foreign`, and requests a background download of the remaining
 // tables.
 func (s *State) startTree(t *tree, foreign []pebble.KeyRange) error {
 	err := s.openTree(t)

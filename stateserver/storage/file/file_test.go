@@ -87,7 +87,7 @@ func TestFile_RootsHold(t *testing.T) {
 		{"a slash at the end", root + "/new/", nil, ""},
 		{"a link that stays inside", root + "/within/deep", nil, ""},
 		{"the root by a link", base + "/linked-root/x", storage.ErrRefused, "is not below an allowed root"},
-		{"outside", outside, storage.ErrRefused, "is not below an allowed root (file://" + root + "); name one below it, or add a root to storage.allowed-roots"},
+		{"outside", outside, storage.ErrRefused, "is not below an allowed root (file://" + root + "); choose a directory below such a root, or add a root to storage.allowed-roots"},
 		{"a prefix of bytes, not of elements", root + "-other", storage.ErrRefused, "is not below an allowed root"},
 		{"dots", root + "/../outside", storage.ErrInvalidName, `has the element ".."`},
 		{"dots in the middle", root + "/a/../../outside", storage.ErrInvalidName, `has the element ".."`},

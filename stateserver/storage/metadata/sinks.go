@@ -33,9 +33,9 @@ func checkSink(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SinkSnapshot) err
 	job, rest, _ := strings.Cut(s.GetId(), "/")
 	switch {
 	case job == "" || s.GetOperatorUid() == "" || !gathered(s) && rest != fmt.Sprintf("%s/%d", s.GetOperatorUid(), s.GetSubtaskIndex()):
-		return fmt.Errorf("its id does not match subtask %d of operator %q", s.GetSubtaskIndex(), s.GetOperatorUid())
+		return fmt.Errorf("the sink's id does not match subtask %d of operator %q", s.GetSubtaskIndex(), s.GetOperatorUid())
 	case len(s.GetSpec().GetTopics()) == 0:
-		return errors.New("it has no topic")
+		return errors.New("the sink has no topic")
 	}
 	for i, u := range s.GetUnits() {
 		n := u.GetCheckpointId()

@@ -36,7 +36,7 @@ func (f *restoreFlags) check() error {
 	case f.path == "" && (mode != "" || f.fork || f.takeOver):
 		return exit.Errorf(exit.Usage, "--claim-mode, --take-over and --fork need --from-savepoint")
 	case f.fork && f.takeOver:
-		return exit.Errorf(exit.Usage, "--take-over means that the job that made the savepoint has ended, and --fork that it keeps running: use one of them")
+		return exit.Errorf(exit.Usage, "use --take-over if the savepoint's job has ended, or --fork if it keeps running, but not both")
 	}
 	return nil
 }

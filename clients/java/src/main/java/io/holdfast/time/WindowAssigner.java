@@ -22,7 +22,8 @@ public record WindowAssigner(io.holdfast.simple.v1.WindowAssigner toProto) {
 
     static WindowAssigner months(int months, Duration offset) {
         if (offset.isNegative() || offset.toDays() >= 28) {
-            throw new IllegalArgumentException("the offset of months, quarters and years must be at least 0 and less than 28 days, but is "
+            throw new IllegalArgumentException(
+                    "the offset of a monthly, quarterly or yearly window must be at least 0 and less than 28 days, but is "
                     + offset);
         }
         return new WindowAssigner(io.holdfast.simple.v1.WindowAssigner.newBuilder().setMonths(months).setOffsetMs(offset.toMillis())
