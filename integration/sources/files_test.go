@@ -147,11 +147,11 @@ func TestFiles_ABadLineEndsTheProgramUntilItIsMended(t *testing.T) {
 
 func TestFiles_MistakesEndTheProgram(t *testing.T) {
 	for said, source := range map[string]func(*rig) *filesystem.Source{
-		"find no file":                       func(r *rig) *filesystem.Source { return r.files("*.tsv") },
+		"find no file": func(r *rig) *filesystem.Source { return r.files("*.tsv") },
 		"add the directory to connector.allowed-roots": func(r *rig) *filesystem.Source { return filesystem.NewSource(r.t.TempDir(), format.CSV()) },
-		"csv.delimiter":                      func(r *rig) *filesystem.Source { return r.files("").With("csv.delimiter", ";") },
-		"price":                              func(r *rig) *filesystem.Source { return r.files("").With("columns", "at INT, price INT NOT NULL") },
-		"--accept-gap":                       func(r *rig) *filesystem.Source { return r.files("").With("format", "parquet") },
+		"csv.delimiter": func(r *rig) *filesystem.Source { return r.files("").With("csv.delimiter", ";") },
+		"price":         func(r *rig) *filesystem.Source { return r.files("").With("columns", "at INT, price INT NOT NULL") },
+		"--accept-gap":  func(r *rig) *filesystem.Source { return r.files("").With("format", "parquet") },
 	} {
 		t.Run(said, func(t *testing.T) {
 			r := newRig(t)
