@@ -10,10 +10,10 @@ import (
 )
 
 // Rules returns the access rules, or nil if none were ever set. The state machine only stores the rules. The caller must not change
-// the message, but may keep it: a change of the rules creates a new one.
+// the message, but may keep a reference to it, because every change to the rules creates a new message.
 func (view *View) Rules() *holdfastv1.Rules { return view.rules }
 
-// applySetRules replaces the access rules, unless they have changed since the proposer authorized the request.
+// applySetRules replaces the access rules, unless the stored rules have changed since the proposer authorized the request.
 func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResult {
 	key := requestKey("rules", "", c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -30,7 +30,7 @@ func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResul
 	return res
 }
 
-// NameOf returns the name of the job with this id or name. For an unknown job it returns its argument.
+// NameOf returns the name of the job with this id or name. For an unknown job it returns `job` unchanged.
 func (view *View) NameOf(job string) (name string, known bool) {
 	if j := view.byID[job]; j != nil {
 		return j.Spec.Name, true

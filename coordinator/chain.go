@@ -9,10 +9,11 @@ import (
 // A chain is a group of operators whose records stay within one subtask; a vertex runs one chain. All other edges move records
 // between subtasks. Vertices that are connected by such edges form a region (docs/exchange.md).
 
-// MaxRegion is the maximum number of subtasks in a region. The limit exists because one log entry assigns all of them.
+// MaxRegion is the maximum number of subtasks in a region. The limit exists because one log entry assigns all subtasks of a region.
 const MaxRegion = 512
 
-// ChainHeads maps the uid of each operator to the first operator of its chain. Operators must be listed after their inputs.
+// ChainHeads maps the uid of each operator to the first operator of that operator's chain. Operators must be listed after their
+// inputs.
 func ChainHeads(operators []*holdfastv1.Operator) map[string]string {
 	heads := make(map[string]string, len(operators))
 	parallelism := make(map[string]uint32, len(operators))
@@ -141,7 +142,7 @@ func makeVertices(s *holdfastv1.JobSpec, heads map[string]string) []vertexState 
 // EdgeView describes an edge over which a running subtask exchanges records with other subtasks.
 type EdgeView struct {
 	ID uint32
-	// OperatorUID is the receiving operator, Input is the index of its input, and FromUID is the sending operator.
+	// OperatorUID is the receiving operator, Input is the index of the input on that operator, and FromUID is the sending operator.
 	OperatorUID  string
 	Input        uint32
 	FromUID      string
@@ -151,7 +152,7 @@ type EdgeView struct {
 	// ChainUID is the first operator of the chain at the other end of the edge.
 	ChainUID string
 	// These fields apply to inputs only. If the input carries the table of a join, TableOf is the kind of that join. Loads is set
-	// if the senders wait for a table when they start.
+	// if the senders wait for a table at startup.
 	TableOf holdfastv1.OperatorKind
 	Loads   bool
 	// Subtasks lists the subtasks at the other end, by index: the senders of an input, or the targets of an output.
@@ -165,7 +166,7 @@ type EdgeSubtask struct {
 	KeyGroupStart, KeyGroupEnd uint32
 }
 
-// EdgesOf returns the edges of a subtask's vertex, according to the newest Assign command of its region.
+// EdgesOf returns the edges of a subtask's vertex, according to the newest Assign command of the subtask's region.
 func (view *View) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	ref, ok := view.bySubtask[subtask]
 	if !ok {
@@ -204,7 +205,8 @@ func vertexOfID(j jobState, id uint32) vertexState {
 	return nil
 }
 
-// edgeIDs converts edges to the form that clients see. The parallelism of an edge is the number of its receiving subtasks.
+// edgeIDs converts edges to the form that clients see. The parallelism of an edge is the number of subtasks that receive from the
+// edge.
 func edgeIDs(edges []EdgeView, parallelism func(EdgeView) uint32) (out []*holdfastv1.EdgeId) {
 	for _, e := range edges {
 		out = append(out, &holdfastv1.EdgeId{

@@ -93,7 +93,7 @@ func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv
 }
 
 // `ack` records a subtask's contribution to the pending checkpoint. The subtask's current keyed state becomes its state in that
-// checkpoint, and the handles hold its operator state. Only the first ack counts.
+// checkpoint, and the handles hold the subtask's operator state. Only the first ack counts.
 func (m *Machine) ack(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
 	p := ref.Job.Pending
 	if HasAcked(p, ref.Subtask.Id) {
@@ -138,7 +138,7 @@ func (m *Machine) addAck(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
 }
 
 // completeIfDue completes the pending checkpoint once every subtask has acked its state, and every subtask with an EXACTLY_ONCE
-// sink has also acked its output. A finished subtask has no output after its last completed checkpoint (protocol 12.5).
+// sink has also acked its output. A finished subtask has no output after the last completed checkpoint (protocol 12.5).
 func (m *Machine) completeIfDue(j jobState, timeMs int64) {
 	if j.Pending == nil || len(j.Pending.Acks) < CountSubtasks(j) {
 		return
@@ -202,8 +202,8 @@ func (m *Machine) complete(j jobState, timeMs int64) {
 }
 
 // applyAbort aborts a checkpoint and counts it as failed. After more consecutive failures than the job tolerates, the job restarts
-// from its newest completed checkpoint. As in Flink, a checkpoint does not count as failed if it ended together with an attempt or
-// the job, or if it waited for a lost subtask.
+// from its newest completed checkpoint. As in Flink, a checkpoint does not count as failed if the abort came with the end of an
+// attempt or of the job, or if the checkpoint waited for a lost subtask.
 func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil || j.Pending == nil || j.Pending.Id != c.CheckpointId {
@@ -274,7 +274,8 @@ func (m *Machine) dropVersion(j jobState, id uint64) {
 }
 
 // trimHistory forgets the oldest completed or aborted checkpoints that are not retained. Savepoints are counted separately: a
-// savepoint may be written many checkpoints later, and the client that waits for it must still be able to read the result.
+// savepoint may be written many checkpoints later, and the client that waits for the savepoint must still be able to read the
+// result.
 func trimHistory(j jobState) {
 	savepoints := 0
 	for _, c := range j.History {
@@ -336,8 +337,8 @@ func atLeastOnce(j jobState) bool {
 	return j.Spec.GetCheckpoint().GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE
 }
 
-// dropOutputs forgets the output that was acked for an aborted checkpoint. The next unit of output contains that output again (rule
-// E2), possibly from another attempt (rule E3).
+// dropOutputs forgets the output that was acked for an aborted checkpoint. The same records appear again in the next unit of output
+// (rule E2), possibly from another attempt (rule E3).
 func dropOutputs(j jobState) {
 	for _, o := range j.AckedOutputs {
 		j.OutputInlineBytes -= outputInline(o.Outputs)

@@ -39,8 +39,8 @@ func (m *Machine) judgeAck(ref SubtaskRef, command string, token, checkpoint uin
 	return nil
 }
 
-// applyAckPart stores state handles that were sent ahead of an ack because they do not fit into it. The handles are kept until the
-// ack arrives.
+// applyAckPart stores state handles that did not fit into an ack and were therefore sent ahead of the ack. The handles are kept
+// until the ack arrives.
 func (m *Machine) applyAckPart(c *internalv1.AckPart) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if c.CheckpointId == 0 {
@@ -103,7 +103,7 @@ func dropParts(j jobState, which func(*internalv1.AckParts) bool) {
 	})
 }
 
-// takeHandles joins the handles of an ack with those sent ahead in parts, and validates them.
+// takeHandles joins the handles of an ack with the handles that were sent ahead in parts, and validates the result.
 func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, last []*holdfastv1.StateHandle, base uint64, runs []*internalv1.HandleRun) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
 	p := partsOf(ref.Job, ref.Subtask.Id, checkpoint)
 	if p.GetParts() != parts {

@@ -11,9 +11,9 @@ import (
 )
 
 // Nodes keep copies of checkpoint files on their disks (rules F1 and F5 of stateserver/backend/LARGE-STATE.md). The log does not
-// record the copies; it only indicates which nodes are expected to hold them.
+// record the copies; it only indicates which nodes are expected to hold the copies.
 
-// KeeperBytes is a threshold for the total size of a subtask's files. Above it, a second node keeps a copy of the files.
+// KeeperBytes is a threshold for the total size of a subtask's files. Above the threshold, a second node keeps a copy of the files.
 const KeeperBytes = 64 << 20
 
 // FileBytes returns the total size of the given snapshot parts.
@@ -50,8 +50,8 @@ func (view *View) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (k
 }
 
 // noteHost records the node on which a subtask acknowledged a checkpoint. If the subtask has moved, noteHost also chooses a new
-// keeper for the standby copy of its files. It picks the node, other than the new host, that already holds most of the files, so
-// that no third node has to download them.
+// keeper for the standby copy of the subtask's files. It picks the node, other than the new host, that already holds most of the
+// files, so that no third node has to download the files.
 func (m *Machine) noteHost(ref SubtaskRef, handles []*holdfastv1.StateHandle) {
 	st := ref.Subtask
 	if st.AckNodeId != st.NodeId && FileBytes(handles) > KeeperBytes {

@@ -9,13 +9,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job that continues another one may keep its checkpoints in that job's directory, and so share its files. This file implements
-// rules F6 and F7 of stateserver/backend/LARGE-STATE.md.
+// A job that continues another one may keep its checkpoints in the earlier job's directory, and so share the earlier job's files.
+// This file implements rules F6 and F7 of stateserver/backend/LARGE-STATE.md.
 
 // RocksDBBackend is the name of the RocksDB backend. A later generation of a job can adopt this backend's files.
 const RocksDBBackend = "rocksdb"
 
-// directoryID returns the name of a job's directory below its checkpoint directory.
+// directoryID returns the name of the job's subdirectory within the checkpoint directory.
 func directoryID(j jobState) string { return cmp.Or(j.SharedDirectoryId, j.JobId) }
 
 // directoryURL returns the URL of a job's directory.
@@ -68,8 +68,8 @@ func (view *View) directoryInUse(j jobState) bool {
 	return slices.ContainsFunc(view.sharers(j), func(x jobState) bool { return !Ended(x.Status) })
 }
 
-// subsumeSharers stops retaining the checkpoints of the other jobs in j's directory. It is called once j has completed its first
-// checkpoint.
+// subsumeSharers stops retaining the checkpoints of the other jobs in j's directory. subsumeSharers is called once j has completed
+// its first checkpoint.
 func (m *Machine) subsumeSharers(j jobState) {
 	if j.SharedDirectoryId == "" {
 		return
@@ -80,8 +80,8 @@ func (m *Machine) subsumeSharers(j jobState) {
 	m.settleShared(j)
 }
 
-// settleShared is like settleEnded, but handles all ended jobs of a shared directory. Their retained checkpoints keep their handles
-// in the log, because the other jobs must know which files not to delete.
+// settleShared is like settleEnded, but handles all ended jobs of a shared directory. The handles of their retained checkpoints
+// stay in the log, because the other jobs must know which files not to delete.
 func (m *Machine) settleShared(j jobState) {
 	all, empty := m.sharers(j), true
 	for _, x := range all {

@@ -36,7 +36,7 @@ func CheckpointDir(id uint64) string { return fmt.Sprintf("chk-%d/", id) }
 
 // FilePrefix returns the base-name prefix of every file that an attempt writes for a checkpoint. Checkpoint 0 stands for a
 // subtask's final state and for early uploads. The prefix keeps attempts from writing the same file, and shows each file's purpose
-// in a directory listing. It includes the subtask because one Assign gives several subtasks the same token.
+// in a directory listing. The prefix includes the subtask id because one Assign gives several subtasks the same token.
 func FilePrefix(token, checkpoint, subtask uint64) string {
 	return fmt.Sprintf("%d-%d-%d-", token, checkpoint, subtask)
 }
@@ -143,7 +143,7 @@ func inlineLimit(j jobState) uint64 {
 	return uint64(min(maxCheckpointInline, maxJobInline/(int(j.Spec.Checkpoint.NumRetained)+MaxSavepoints+1)))
 }
 
-// checkTotal refuses handles that would make the record of their job too large.
+// checkTotal refuses handles that would make the job's record too large.
 func checkTotal(j jobState, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	limit := inlineLimit(j)
 	total := inlineTotal(j) + inlineBytes(handles)

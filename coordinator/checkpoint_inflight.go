@@ -15,14 +15,14 @@ import (
 // docs/exchange.md). No state backend may use it.
 const InFlightFormat = "in-flight"
 
-// InFlightNoLimit is the value of PendingView.InFlight for a job that can write its snapshot parts to files.
+// InFlightNoLimit is the value of PendingView.InFlight for a job that can write snapshot parts to files.
 const InFlightNoLimit = math.MaxInt
 
 // maxInFlightInLog is how many bytes of in-flight records and operator state fit into the log entry that acks a checkpoint of the
 // memory backend.
 const maxInFlightInLog = 224 << 10
 
-// InFlightPart returns the part of a subtask's snapshot that holds its in-flight records, or nil.
+// InFlightPart returns the part of a subtask's snapshot that holds the subtask's in-flight records, or nil.
 func InFlightPart(handles []*holdfastv1.StateHandle) *holdfastv1.StateHandle {
 	return partOfFormat(handles, InFlightFormat)
 }
@@ -54,8 +54,8 @@ func (view *View) inFlightLimit(ref SubtaskRef) int {
 }
 
 // goesOnInFlight reports whether the job that takes over can process the in-flight records of j, which requires the same program
-// and the same edges. Jobs that use event time never can. They need an aligned checkpoint, in which all subtasks have the same
-// watermark, because otherwise a subtask could fire a timer that another has already fired.
+// and the same edges. The result is always false for a job that uses event time. Such a job needs an aligned checkpoint, in which
+// all subtasks have the same watermark. Otherwise a subtask could fire a timer that another has already fired.
 func (view *View) goesOnInFlight(j jobState) bool {
 	next := view.CandidateOf(j)
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, view.ClusterVersion())) == 0
@@ -83,8 +83,9 @@ func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (
 	return 0, "", false
 }
 
-// If a restored job chains an operator to its input, there is no edge for the records that were in flight between the two. The
-// operator then starts a new chain, for as long as the job keeps this parallelism.
+// A restored job may chain two operators that the earlier job connected by an edge. The records that were in flight on that edge
+// would then have nowhere to go. The receiving operator therefore starts a new chain, for as long as the job keeps this
+// parallelism.
 
 // lostEdges returns the operators that had an incoming edge in the earlier job's vertices, but have no such edge in the new
 // vertices.
@@ -133,8 +134,8 @@ func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, v
 	}
 }
 
-// keepFlyingEdges splits a job's chains wherever its restore point contains in-flight records, so that an edge exists for those
-// records. It must be called before any of the job's subtasks is assigned.
+// keepFlyingEdges splits a job's chains wherever the job's restore point contains in-flight records, so that an edge exists for
+// those records. It must be called before any of the job's subtasks is assigned.
 func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	from := m.byID[r.GetFrom().GetJob()]
 	if from == nil || r.CheckpointId == 0 {
@@ -175,8 +176,9 @@ func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	m.index(j)
 }
 
-// StreamsOf returns how many streams a job needs. A candidate may need one extra stream for each subtask downstream of an edge of
-// the running job, because the records in flight at the take-over are not known yet.
+// StreamsOf returns how many streams a job needs. For a candidate, the result allows for in-flight records on every edge of the
+// running job, because the records in flight at the take-over are not known yet. Keeping an edge for such records may take one
+// extra stream for each subtask downstream of the edge.
 func (view *View) StreamsOf(jobID string) int {
 	j := view.byID[jobID]
 	if j == nil {

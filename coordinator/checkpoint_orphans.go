@@ -9,8 +9,8 @@ import (
 )
 
 // Orphans returns the subset of `files` that nobody is writing and that no retained checkpoint references. Names are relative to
-// the job's directory. Any node may delete the returned files, no matter how far its log lags. Waiting for a minimum file age is
-// not needed for safety; it only protects uploads that are about to fail.
+// the job's directory. Any node may delete the returned files, no matter how far that node's log lags. Waiting for a minimum file
+// age is not needed for safety; it only protects uploads that are about to fail.
 func (view *View) Orphans(jobID string, files []string) []string {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
@@ -90,8 +90,8 @@ func (view *View) OrphansOfEnded(jobID string, files []string, named map[string]
 	return out
 }
 
-// keepsDirectory reports whether an ended job's directory has reached its final contents: the job retains checkpoints, all of their
-// manifests are written, and no file remains to be written or deleted.
+// keepsDirectory reports whether an ended job's directory has reached its final contents: the job retains checkpoints, all
+// checkpoint manifests are written, and no file remains to be written or deleted.
 func (view *View) keepsDirectory(j jobState) bool {
 	return retainsForUser(j) && !outstanding(j) && !view.directoryInUse(j)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // `subsume` releases the completed checkpoints that exceed the number to retain, oldest first. If the job has taken ownership of
-// the snapshot that it restored, that snapshot counts as the oldest.
+// the snapshot that the job restored from, that snapshot counts as the oldest.
 func (m *Machine) subsume(j jobState) {
 	retained, most := uint32(0), j.Spec.Checkpoint.NumRetained
 	if allFinished(j) || IsCut(completedCheckpoint(j)) || stands(j) {
@@ -49,7 +49,8 @@ func (m *Machine) release(j jobState, c *holdfastv1.Checkpoint) {
 	c.ExternalPath = ""
 }
 
-// addDeletions lists the files of a checkpoint for deletion: its own directory, and the shared files that nothing else needs.
+// addDeletions lists the files of a checkpoint for deletion: the checkpoint's own directory, and the shared files that nothing else
+// needs.
 func addDeletions(j jobState, c *holdfastv1.Checkpoint, needed map[string]bool) {
 	l := newDeletionList(j)
 	for _, a := range c.Acks {
@@ -107,7 +108,7 @@ func neededFiles(j jobState, needed map[string]bool) {
 	outputFiles(j, needed)
 }
 
-// dropHandles removes the handles from a checkpoint and keeps only its statistics.
+// dropHandles removes the handles from a checkpoint and keeps only the checkpoint's statistics.
 func dropHandles(c *holdfastv1.Checkpoint) {
 	for _, a := range c.Acks {
 		a.Handles = nil
@@ -217,7 +218,7 @@ func (m *Machine) trimEnded() {
 	origins := map[string]bool{}
 	for _, j := range m.jobs {
 		origins[originOf(j)] = true
-		if !Ended(j.Status) { // a restarted program is recognized by its earlier generations
+		if !Ended(j.Status) { // a restarted program is recognized by the job's earlier generations
 			for i, before := 0, m.byID[j.ReplacesJobId]; i < MaxGenerations && before != nil; i++ {
 				origins[before.JobId] = true
 				before = m.byID[before.ReplacesJobId]
@@ -225,7 +226,7 @@ func (m *Machine) trimEnded() {
 		}
 	}
 	forgettable := func(j jobState) bool {
-		protects := j.SharedDirectoryId != "" && retainsForUser(j) && len(m.sharers(j)) > 1 // otherwise the other jobs would delete its files
+		protects := j.SharedDirectoryId != "" && retainsForUser(j) && len(m.sharers(j)) > 1 // otherwise the other jobs would delete this job's files
 		return Ended(j.Status) && !outputWaits(j) && !j.StateKept && !origins[j.JobId] && !protects
 	}
 	for _, j := range m.jobs {
@@ -266,7 +267,8 @@ func (m *Machine) forget(j jobState) {
 	}
 }
 
-// endRetention stops retaining a completed checkpoint that newer ones have replaced, and drops the state that it kept in the log.
+// endRetention stops retaining a completed checkpoint that newer ones have replaced, and drops the state that the checkpoint kept
+// in the log.
 func (m *Machine) endRetention(j jobState, c *holdfastv1.Checkpoint) {
 	c.Retained = false
 	m.dropVersion(j, c.Id)

@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ShortenHandles replaces the handles that an ack shares with its base checkpoint by references to runs of handles in the base
-// (rule F11). `base` is the result of BaseOf.
+// ShortenHandles makes an ack smaller. Where a run of handles also appears in the base checkpoint, ShortenHandles replaces the run
+// with a reference into the base (rule F11). `base` is the result of BaseOf.
 func ShortenHandles(handles, base []*holdfastv1.StateHandle) (rest []*holdfastv1.StateHandle, runs []*internalv1.HandleRun) {
 	type part struct{ name, file string }
 	inBase := make(map[part]uint32, len(base))

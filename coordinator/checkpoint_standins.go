@@ -7,8 +7,8 @@ import (
 )
 
 // A subtask without a process restarts from the newest completed checkpoint. The subtask's part of that checkpoint can therefore
-// serve as a stand-in in the checkpoints that the rest of the job takes meanwhile. This is consistent because no record moves
-// between regions, and the subtasks of a region are lost together.
+// serve as a stand-in in the checkpoints that the rest of the job takes while the subtask is absent. This is consistent because no
+// record moves between regions, and the subtasks of a region are lost together.
 
 // StandIns returns, by subtask id, the earlier snapshot parts that stand in for subtasks without a process. It returns none if the
 // other subtasks cannot take a checkpoint without the missing ones.

@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// summarize adds a completed checkpoint to the summary of its job.
+// summarize adds a completed checkpoint to the job's checkpoint summary.
 func summarize(j jobState, c *holdfastv1.Checkpoint) {
 	if j.Summary == nil {
 		j.Summary = &holdfastv1.CheckpointSummary{

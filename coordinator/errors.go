@@ -35,7 +35,7 @@ func notApplied(reason holdfastv1.ErrorReason, message string, kv ...string) *ho
 // maxQuoted is the length at which Quote truncates text. It exceeds the length of any valid job, operator or state name.
 const maxQuoted = 128
 
-// Quote quotes a client's text for a message, and shortens it if it is long.
+// Quote quotes a client's text for use in a message. A long text is shortened.
 func Quote(s string) string {
 	if len(s) <= maxQuoted {
 		return strconv.Quote(s)

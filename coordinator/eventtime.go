@@ -102,8 +102,8 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 }
 
 // restoredTimes returns the earliest restored watermark and data time among the operators of a chain. `afterTimers` says that the
-// chain is downstream of timers. If some of those timers were still due in the snapshot, the result is the time that their output
-// had reached.
+// chain is downstream of timers. If some of those timers were still due in the snapshot, the result is the time that the timers'
+// output had reached.
 func restoredTimes(r *internalv1.Restore, chain []string, afterTimers bool) (watermark, data int64) {
 	watermark, data = math.MaxInt64, math.MaxInt64
 	for _, uid := range chain {
@@ -153,9 +153,10 @@ func followsTimers(s *holdfastv1.JobSpec, uid string) bool {
 	return false
 }
 
-// firedThrough returns the highest watermark that any window or join of a chain had reached in the restored snapshot. That
-// watermark can be ahead of the slowest source's if the source was idle. A chain that contains both the source and the window or
-// join must not start from an earlier time. Its windows would fire again, or wait for timers that have already fired (rule T7b).
+// firedThrough returns the highest watermark that any window or join of a chain had reached in the restored snapshot. If the
+// slowest source was idle, the result can be ahead of that source's watermark. A chain that contains both the source and the window
+// or join must not start from a time before the result. Otherwise the chain's windows would fire again, or wait for timers that
+// have already fired (rule T7b).
 func firedThrough(j jobState, chain []string) int64 {
 	through := int64(math.MinInt64)
 	for _, o := range j.Spec.Operators {
@@ -175,9 +176,9 @@ func dataTimeOr(data *int64, watermark int64) int64 {
 	return *data
 }
 
-// DataTimeOf returns the data time of a chain at a checkpoint, or nil if it equals LeastWatermark. For a source, the slowest
-// subtask determines the result, because subtasks read different splits. For other chains the fastest subtask does, because that
-// subtask may already have dropped windows.
+// DataTimeOf returns the data time of a chain at a checkpoint, or nil if the data time equals LeastWatermark. For a source, the
+// slowest subtask determines the result, because subtasks read different splits. For other chains the fastest subtask determines
+// the result, because that subtask may already have dropped windows.
 func DataTimeOf(c *holdfastv1.Checkpoint, head string, source bool) *int64 {
 	watermark := LeastWatermark(c, head)
 	if watermark == nil {
@@ -199,9 +200,9 @@ func DataTimeOf(c *holdfastv1.Checkpoint, head string, source bool) *int64 {
 	return &data
 }
 
-// LeastWatermark returns the watermark of a chain's slowest subtask at a checkpoint, or nil if no subtask reported one. Finished
-// subtasks report none, since they were at the end of time. If subtasks have kept their windows at the end of the input, the
-// fastest of those subtasks determines the result.
+// LeastWatermark returns the watermark of a chain's slowest subtask at a checkpoint, or nil if no subtask reported one. A finished
+// subtask reports no watermark, since it has reached the end of time. There is one exception: if some subtasks kept their windows
+// at the end of the input, the result is the highest watermark among those subtasks.
 func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 	if kept, _ := keptAtEnd(c, head); kept != nil {
 		return kept
@@ -215,8 +216,8 @@ func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 }
 
 // ReachedBy returns the event time that an operator had certainly reached at a checkpoint, or nil if that time equals the chain's
-// event time. The two can differ, because a watermark counts for the chain on arrival, but reaches an operator only after the
-// timers upstream have fired.
+// event time. The two can differ, because a watermark advances the chain's time as soon as it arrives, but reaches an operator only
+// after the upstream timers have fired.
 func ReachedBy(c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []string, uid string) *holdfastv1.ReachedTime {
 	before := chain[:max(slices.Index(chain, uid), 0)]
 	if !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return hasTimers(o) && slices.Contains(before, o.Uid) }) {
@@ -244,7 +245,7 @@ func hasTimers(o *holdfastv1.Operator) bool {
 	return slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS })
 }
 
-// continuedTimes returns the event times of a job's operators in one of its checkpoints.
+// continuedTimes returns the event times of a job's operators in one of the job's checkpoints.
 func continuedTimes(j jobState, c *holdfastv1.Checkpoint, version uint32) (out []*internalv1.RestoredTime) {
 	for _, v := range j.Vertices {
 		if least := LeastWatermark(c, v.OperatorUid); least != nil {

@@ -13,8 +13,9 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// closedWindows describes the windows that a job had discarded as of a checkpoint, including those discarded before the job
-// started. A version with a longer allowed lateness must not reopen them, because their results would contain only the new records.
+// closedWindows describes the windows that a job had discarded as of a checkpoint, including windows discarded before the job
+// started. A version with a longer allowed lateness must not reopen these windows, because the results would contain only the new
+// records.
 func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
 	times := continuedTimes(j, c, feature.WindowDefinitions.Version())
 	for _, o := range j.Spec.Operators {
@@ -50,7 +51,7 @@ func givenUpThrough(j jobState, times []*internalv1.RestoredTime, o *holdfastv1.
 }
 
 // unstampedThrough returns the time up to which a window operator had emitted unstamped results before the job j began. Such
-// results cannot be withdrawn. It returns nil if there were none.
+// results cannot be withdrawn. unstampedThrough returns nil if there were none.
 func unstampedThrough(j jobState, uid string) *int64 {
 	for _, before := range j.Restore.GetClosedWindows() {
 		if before.OperatorUid == uid {
@@ -60,8 +61,8 @@ func unstampedThrough(j jobState, uid string) *int64 {
 	return nil
 }
 
-// NoteUnstamped records which results of the given operators cannot be withdrawn, because their client did not stamp them. r must
-// already contain the operators' event times and closed windows.
+// NoteUnstamped records which results of the given operators cannot be withdrawn, because the client did not stamp those results. r
+// must already contain the operators' event times and closed windows.
 func NoteUnstamped(r *internalv1.Restore, operators ...*holdfastv1.Operator) {
 	for _, closed := range r.ClosedWindows {
 		unstamped := slices.ContainsFunc(operators, func(o *holdfastv1.Operator) bool {
@@ -97,8 +98,8 @@ func endedThrough(j jobState, c *holdfastv1.Checkpoint, uid string) *int64 {
 	return new(slices.Max(times))
 }
 
-// reopenWindows forgets which windows a job had discarded before it started. It is called when a source is moved, since the records
-// that are read again would otherwise be late.
+// reopenWindows forgets which windows a job had discarded before it started. reopenWindows is called when a source is moved, since
+// the records that are read again would otherwise be late.
 func reopenWindows(j jobState) {
 	if len(j.Restore.GetClosedWindows()) > 0 {
 		j.Restore = proto.CloneOf(j.Restore)

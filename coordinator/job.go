@@ -13,8 +13,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// applySubmit creates a job, or joins the running job of that name (see the life of a job in docs/architecture.md). It needs no
-// request id, because a repeated submission simply joins the job.
+// applySubmit creates a job, or joins the running job of that name (see the life of a job in docs/architecture.md). The command
+// needs no request id, because a repeated submission simply joins the job.
 func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1.CommandResult {
 	spec, err := m.specOf(c)
 	if err != nil {
@@ -69,7 +69,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	return m.add(j)
 }
 
-// submitNext turns a submission into a candidate, because a live job already has its name.
+// submitNext turns a submission into a candidate, because a live job already has the same name.
 func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
 	if c.NoTakeOver != nil && m.Has(feature.AccessRules) {
 		return refusal(c.NoTakeOver)
@@ -134,7 +134,7 @@ func (m *Machine) add(j jobState) *internalv1.CommandResult {
 }
 
 // specOf returns the specification in a submission, which the receiving node has already normalized. Entries of cluster version 1
-// hold the specification as the program sent it.
+// hold the specification in the form that the program sent.
 func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	if feature.NormalizedSpecs.EnabledAt(c.SpecVersion) && m.Has(feature.NormalizedSpecs) {
 		return c.Spec, CheckGraph(c.Spec, m.ClusterVersion())
@@ -253,8 +253,8 @@ func continueJob(j jobState) {
 }
 
 // gapOf returns the position at which to resume after an OFFSET_OUT_OF_RANGE failure. If the failure names the kind of gap, gapOf
-// returns an empty position, and the client finds the position itself (protocol 4.8). The position in the failure could skip too
-// much: such a client restarts from a checkpoint, and may need earlier records that still exist.
+// returns an empty position, and the client finds the position by itself (protocol 4.8). For such a client, the position in the
+// failure could skip too much, because the client restarts from a checkpoint and may need earlier records that still exist.
 func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	switch {
 	case e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE:
@@ -271,7 +271,7 @@ func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 }
 
 // `suspend` stops a job and keeps its checkpoints. It fences the attempts of all unfinished subtasks except `keep`, which may be
-// nil. That subtask is marked as failed instead, so that its attempt continues to receive the error that refused it.
+// nil. `keep` is marked as failed instead of being fenced, so that its attempt keeps receiving the original error.
 func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *holdfastv1.Error) {
 	m.abortPending(j, reason, 0)
 	done := FinishedForGood(j)
@@ -291,7 +291,7 @@ func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *h
 }
 
 // endJob ends a job permanently: its tokens become invalid and its working state is dropped. settleEnded decides what happens to
-// its checkpoints.
+// the job's checkpoints.
 func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, reason *holdfastv1.Error, timeMs int64) {
 	if !CheckpointsEnabled(j) && m.CandidateOf(j) != nil {
 		m.saveAsItIs(j, timeMs)
@@ -321,7 +321,7 @@ func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, 
 }
 
 // settleReplaced releases the state of the job that j has replaced. That state was kept for a rollback, even if j did not start
-// from it.
+// from that state.
 func (m *Machine) settleReplaced(j jobState) {
 	before := m.byID[j.ReplacesJobId]
 	if before == nil || before.ReplacedByJobId != j.JobId || !m.Has(feature.SharedFiles) {

@@ -77,7 +77,7 @@ func (view *View) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *hol
 	return out, nil
 }
 
-// continuedPositions returns the positions of a job's sources in a checkpoint or, without one, in the job's restore point. Splits
+// continuedPositions returns the positions of a job's sources in a checkpoint or, if `c` is nil, in the job's restore point. Splits
 // that have no position there, such as newly discovered ones, start at the position recorded in the log.
 func continuedPositions(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1.RestorePositions) {
 	for _, v := range j.Vertices {
@@ -181,7 +181,7 @@ func everAssigned(j jobState) (yes bool) {
 }
 
 // originOf returns the id of the ended job whose state j still needs, or "" if there is none. The state is needed as long as j, or
-// a job that continues j, would start from it.
+// a job that continues j, would restart from that state.
 func originOf(j jobState) string {
 	if id := j.Restore.GetFrom().GetJob(); id != "" && (!Ended(j.Status) || j.StateKept) && beginsFromRestore(j) {
 		return id
@@ -197,7 +197,7 @@ func (view *View) stateNeeded(j jobState) bool {
 	return j.StateKept || slices.ContainsFunc(view.jobs, func(h jobState) bool { return originOf(h) == j.JobId })
 }
 
-// settleOrigin releases the state that a job started from, once no job needs it.
+// settleOrigin releases the state that a job started from, once no job needs that state.
 func (m *Machine) settleOrigin(j jobState) {
 	if from := m.byID[j.Restore.GetFrom().GetJob()]; from != nil && Ended(from.Status) && !m.stateNeeded(from) {
 		m.settleEnded(from)
@@ -244,8 +244,9 @@ func stateDropped(j jobState) *holdfastv1.Error {
 		fmt.Sprintf("the state of job %q (%s), which is %s, is no longer kept", j.Spec.Name, j.JobId, statusName(j.Status)), "job_id", j.JobId)
 }
 
-// checkContinued refuses to continue a job that another job already continues. It also refuses while the other job has unpublished
-// output, which would appear after the new job's output.
+// checkContinued refuses to continue the job `from` if a successor has already continued `from` and taken over its output. The
+// refusal lasts while the successor is live or still has unpublished output, which would otherwise appear after the new job's
+// output.
 func (m *Machine) checkContinued(r *internalv1.Restore, from jobState) *holdfastv1.Error {
 	for _, heir := range m.jobs {
 		if from.OutputHeir != "" && m.goesOnWith(heir, from.JobId) && (!Ended(heir.Status) || outputWaits(heir)) {

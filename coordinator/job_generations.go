@@ -57,8 +57,8 @@ func (m *Machine) sameVersion(j jobState, spec *holdfastv1.JobSpec, release stri
 	return (!known || j.Release == release) && m.sameProgram(j.Spec, spec)
 }
 
-// judgeVersion answers a submission for the name of a live job: the submission joins that job or its candidate, or is refused. It
-// returns nil if the submission is a new version.
+// judgeVersion answers a submission for the name of a live job: the submission joins that job or the job's candidate, or is
+// refused. It returns nil if the submission is a new version.
 func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
 	next := m.CandidateOf(cur)
 	if j := m.joinedBy(c, spec, cur, next); j != nil {
@@ -74,7 +74,7 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 			return r
 		}
 		if unfit.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
-			unfit = nil // this program never had that state, and the generation that owns it keeps it
+			unfit = nil // this program never had that state; the state stays with the generation that owns it
 		}
 	}
 	switch number := GenerationOf(cur); {
@@ -93,8 +93,8 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 }
 
 // `follow` assigns a generation number to the new job j, which follows the ended job `last`. The number stays the same if the
-// version is unchanged, and increases by one otherwise. It also links j to the earlier generations, which are used to recognize
-// outdated processes.
+// version is unchanged, and increases by one otherwise. `follow` also links j to the earlier generations, which are used to
+// recognize outdated processes.
 func (m *Machine) follow(j, last jobState) {
 	switch {
 	case last == nil:
@@ -131,15 +131,15 @@ func (m *Machine) rankOf(cur, of jobState) uint32 {
 	return rank
 }
 
-// standsIn reports whether the job has a version with a higher rank than the version of `was`. If so, `was` can run only as a
-// substitute while the processes of that version are gone.
+// standsIn reports whether any generation of the job `cur` runs a version that outranks the version of `was` (see rankOf). If so,
+// `was` can run only as a substitute, while the higher-ranked version has no processes.
 func (m *Machine) standsIn(cur, was jobState) bool {
 	rank := m.rankOf(cur, was)
 	return slices.ContainsFunc(m.generationsOf(cur), func(x jobState) bool { return m.rankOf(cur, x) > rank })
 }
 
 // standBy refuses a submission of a replaced version as long as a higher-ranked version has processes, so that restarting an old
-// process changes nothing. It records that the replaced version is standing by.
+// process changes nothing. standBy also records that the replaced version is standing by.
 func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *internalv1.CommandResult {
 	rank := m.rankOf(cur, was)
 	for _, other := range []jobState{next, cur} {
@@ -210,8 +210,9 @@ func (m *Machine) earlierVersion(cur jobState, spec *holdfastv1.JobSpec, release
 	return nil
 }
 
-// `superseded` returns the error that tells a process of another version to stand by. The error says whether that version failed
-// its trial. If so, the process must not report itself ready, or the deployment would continue and stop the working processes.
+// `superseded` returns the error that tells a process of a superseded version to stand by. The error says whether the superseded
+// version failed its trial. If so, the process must not report itself ready, or the deployment would continue and stop the working
+// processes.
 func superseded(by, was jobState) *holdfastv1.Error {
 	name := by.Spec.Name
 	kv := []string{"job_id", by.JobId, "generation", fmt.Sprint(GenerationOf(by))}
@@ -285,7 +286,7 @@ func (m *Machine) applyLockJob(index uint64, c *internalv1.LockJob) *internalv1.
 	if e != nil {
 		return refusal(e)
 	}
-	if next := m.CandidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // the candidate's program may submit again, naming the version that it replaces
+	if next := m.CandidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // the candidate's program may submit again, naming the version to be replaced
 		m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, locked(j, fmt.Sprintf("job %q was locked while this version waited for its turn", j.Spec.Name)), c.TimeMs)
 	}
 	j.Locked = !c.Unlock

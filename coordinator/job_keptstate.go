@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// An ended job keeps its retained checkpoints for a limited time, so that another job can continue from them. A job that finished
-// by itself keeps them until the next run of its program has a checkpoint.
+// An ended job keeps its retained checkpoints for a limited time, so that another job can continue from those checkpoints. A job
+// that finished by itself keeps its checkpoints until the next run of the same program has a checkpoint.
 
 const (
 	// MaxKeptStates is the maximum number of ended jobs whose state is kept.
@@ -35,7 +35,7 @@ func (m *Machine) keepState(j jobState) {
 }
 
 // completeEnd builds a checkpoint from the final states of a job's subtasks, so that the next run continues from there. It does
-// nothing if a host could not write its final state, for example because the job has no checkpoint directory.
+// nothing if a host could not write a subtask's final state, for example because the job has no checkpoint directory.
 func (m *Machine) completeEnd(j jobState, timeMs int64) {
 	whole := m.Has(feature.KeptState)
 	ForSubtasks(j, func(_ vertexState, st subtaskState) {
@@ -103,7 +103,7 @@ func ranOut(j jobState) bool {
 }
 
 // worthOfState ranks an ended job's kept state by importance; a higher number is more important. The state of a replaced generation
-// ranks lowest, because its successor carries that state on. The state that a program's next run depends on ranks highest.
+// ranks lowest, because the next generation has inherited that state. The state that a program's next run depends on ranks highest.
 func (m *Machine) worthOfState(j jobState) int {
 	switch {
 	case j.ReplacedByJobId != "":
@@ -115,7 +115,7 @@ func (m *Machine) worthOfState(j jobState) int {
 }
 
 // KeepsUntilNextRun reports whether the state of an ended job is kept until the next run of its program, which may be a day later.
-// That holds for a bounded job that finished or failed.
+// The result is true for a bounded job that finished or failed.
 func (view *View) KeepsUntilNextRun(j jobState) bool {
 	if ranOut(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && hasEnd(j) {
 		return true
@@ -138,7 +138,7 @@ func hasEnd(j jobState) bool {
 	return ends
 }
 
-// dropState stops keeping the state of an ended job. A job that starts from this state can still use it.
+// dropState stops keeping the state of an ended job. A job that starts from this state can still use the state.
 func (m *Machine) dropState(j jobState) {
 	if !j.StateKept {
 		return

@@ -60,8 +60,8 @@ func ScaledSpec(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOve
 	return out
 }
 
-// ScaleGroups groups the operators that must share one parallelism, because records stay in their subtask between them. It maps each uid to
-// the first operator of its group.
+// ScaleGroups groups the operators that must share one parallelism, because records pass from one to the next without leaving the
+// subtask. The result maps each operator's uid to the first operator of the group.
 func ScaleGroups(operators []*holdfastv1.Operator) map[string]string {
 	first := map[string]string{}
 	for _, o := range operators {
@@ -81,8 +81,8 @@ func ScaleGroups(operators []*holdfastv1.Operator) map[string]string {
 	return first
 }
 
-// keptOverrides returns the overrides that survive a new submission: those of operators whose declared parallelism is unchanged. An
-// operator that is new in a group gets the parallelism of the rest of the group.
+// keptOverrides returns the overrides that survive a new submission. An override survives if the operator's declared parallelism is
+// unchanged. An operator that is new in a group gets the parallelism of the rest of the group.
 func keptOverrides(spec *holdfastv1.JobSpec, before []*holdfastv1.ParallelismOverride, version uint32) (out []*holdfastv1.ParallelismOverride) {
 	groups, to := ScaleGroups(spec.Operators), map[string]uint32{}
 	for _, o := range spec.Operators {
@@ -155,7 +155,8 @@ func declaration(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) string {
 	return c.SubmissionId + " " + strings.Join(slices.Compact(numbers), ",")
 }
 
-// noteDeclaration remembers a submission of a job, so that restarting one of its processes does not change the parallelism.
+// noteDeclaration remembers a submission of a job, so that restarting one of the submitting processes does not change the
+// parallelism.
 func (m *Machine) noteDeclaration(j jobState, declaration string) {
 	if declaration == "" || slices.Contains(j.DeclaredBy, declaration) || !m.Has(feature.LiveRescale) {
 		return
@@ -250,8 +251,8 @@ func (m *Machine) mayRescale(cur jobState, c *internalv1.RescaleJob) *holdfastv1
 	return nil
 }
 
-// continueGeneration makes a rescaled job represent its whole generation: it inherits the old job's history and original restore
-// point.
+// continueGeneration makes a rescaled job represent the whole generation. The rescaled job inherits the old job's history and
+// original restore point.
 func (m *Machine) continueGeneration(next, old jobState) {
 	next.CreatedMs, next.BeganMs, next.Difference = old.CreatedMs, old.BeganMs, old.Difference
 	next.OnTrial, next.TrialFailures, next.StandsIn, next.ProgramOf = old.OnTrial, old.TrialFailures, old.StandsIn, old.ProgramOf

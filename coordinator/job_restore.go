@@ -43,8 +43,8 @@ func (m *Machine) checkRestore(r *internalv1.Restore) *holdfastv1.Error {
 }
 
 // SnapshotNeeded returns the reason why the snapshot at `path` may not be deleted, or nil. A checkpoint is needed while `owner`,
-// the job that wrote it, is running. Any snapshot is also needed by a job that was restored from it, as long as that job owns the
-// snapshot, has no checkpoint of its own, or has yet to publish the snapshot's output.
+// the job that wrote the checkpoint, is running. A restored job also needs the snapshot that it started from, as long as the job
+// owns the snapshot, has no checkpoint of its own, or has yet to publish the snapshot's output.
 func (view *View) SnapshotNeeded(path, owner string) *holdfastv1.Error {
 	for _, j := range view.jobs {
 		why := ""
@@ -82,7 +82,8 @@ func subsumeRestored(j jobState) {
 
 // beginRestore chooses the state that a new attempt starts from. With checkpoints, that is the newest completed checkpoint, or the
 // job's restore point if there is none yet. Without checkpoints, attempts start from the restore point until one of them has loaded
-// it. Later attempts use the current state. If the job is paused at a savepoint, they also use the savepoint's positions.
+// that point. Later attempts use the current state. If the job is paused at a savepoint, later attempts also use the savepoint's
+// positions.
 func (m *Machine) beginRestore(index uint64, ref SubtaskRef) {
 	st, j := ref.Subtask, ref.Job
 	st.LoadedChunks = 0

@@ -9,14 +9,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Starting a program again reuses the name of its ended job. The new job continues with both the state and the positions of the old
-// one, never with only one of them. Because a supervisor may restart a program blindly, a plain start never revives a job that the
-// user has ended, and never starts empty where there used to be state. See the table in docs/operations.md.
+// Starting a program again reuses the name of the program's ended job. The new job continues with both the state and the positions
+// of the old job, never with just one of the two. Because a supervisor may restart a program blindly, a plain start never revives a
+// job that the user has ended, and never starts empty where there used to be state. See the table in docs/operations.md.
 
 // judgeEnded refuses a submission that reuses the name of an ended job, or returns nil if a new job may start. j is the ended job,
 // or nil if only its name is remembered.
 func (view *View) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j jobState) *internalv1.CommandResult {
-	if c.StandsBy { // otherwise a standby process would revive the job when it ends
+	if c.StandsBy { // otherwise a standby process would revive the job as soon as the job ends
 		return &internalv1.CommandResult{JobId: n.JobId, Joined: true}
 	}
 	if c.SubmissionId != "" && c.SubmissionId != n.SubmissionId && !view.stoodBy(c, j) || c.Restore.GetFrom().GetJob() != "" {
@@ -41,8 +41,8 @@ func (view *View) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j
 	return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_TERMINATED, why, "job_id", n.JobId, "status", status))
 }
 
-// rejoinsFinished reports whether a submission comes from a process that its run has restarted after the job finished. The process
-// joins that job, because the process may still have to deliver output or wait for its delivery.
+// rejoinsFinished reports whether a submission comes from a process that was restarted by its supervisor after the job finished.
+// The process joins that job, because the process may still have to deliver output or wait until the output is delivered.
 func (m *Machine) rejoinsFinished(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, j jobState) bool {
 	return c.SubmissionId != "" && c.SubmissionId == j.SubmissionId && ranOut(j) && m.sameVersion(j, spec, c.Release, false) &&
 		slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return exactlyOnce(o) && Gathered(o.Sink) })
@@ -81,8 +81,8 @@ func (view *View) lastOf(name string) jobState {
 }
 
 // continuesLast reports whether a submission without an explicit starting point continues the last job with the same name. If the
-// submission names the same savepoint as the program's first run, that savepoint does not count as a starting point. It is merely
-// left over in the program's environment.
+// submission names the same savepoint as the program's first run, that savepoint does not count as a starting point. The savepoint
+// is merely left over in the program's environment.
 func (view *View) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	path := c.Restore.GetFrom().GetPath()
 	named := path != "" && (c.SubmissionId != "" || path != last.GetNamedSavepoint()) || c.Restore.GetFrom().GetJob() != ""
@@ -108,7 +108,7 @@ func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpe
 	return m.Has(feature.KeptState) && (c.Fresh || before && hasAnyState(spec))
 }
 
-// WithoutGroups reports whether the sources of a job must ignore the offsets of their consumer group when they start.
+// WithoutGroups reports whether the sources of a job must ignore the offsets of the consumer group at startup.
 func (view *View) WithoutGroups(jobID string) bool { return view.byID[jobID].GetWithoutGroups() }
 
 func hasAnyState(s *holdfastv1.JobSpec) bool {
@@ -120,7 +120,8 @@ func hasAnyState(s *holdfastv1.JobSpec) bool {
 	return false
 }
 
-// BeginningOf describes the state and positions that a job starts with, for the log of its program. It returns "" if there is nothing to say.
+// BeginningOf describes the state and positions that a job starts with, for the log of the job's program. It returns "" if there is
+// nothing to say.
 func (view *View) BeginningOf(jobID string) string {
 	j := view.byID[jobID]
 	from := view.byID[j.GetRestore().GetJobId()]
@@ -138,8 +139,8 @@ func (view *View) BeginningOf(jobID string) string {
 	return ""
 }
 
-// endedNames remembers the newest job of each name after its record is forgotten, until another job takes the name. Otherwise a
-// supervisor that restarts a program could revive a cancelled job.
+// endedNames remembers the newest job of each name after the job's record is forgotten, until another job takes the name. Otherwise
+// a supervisor that restarts a program could revive a cancelled job.
 type endedNames struct {
 	oldestFirst []*internalv1.EndedName // none is ever changed
 	byName      map[string]*internalv1.EndedName
@@ -162,7 +163,7 @@ func (e *endedNames) add(n *internalv1.EndedName) {
 	e.byName[n.Name] = n
 }
 
-// `drop` forgets a name, for example because another job has taken it.
+// `drop` forgets a name, for example because another job has taken the name.
 func (e *endedNames) drop(name string) {
 	if n := e.byName[name]; n != nil {
 		delete(e.byName, name)

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// A candidate takes over in the same log entry that ends the previous generation. That entry completes the previous generation's
-// final checkpoint (the cut), ends the generation for another reason, or is a TakeOver command. A leader therefore cannot die
-// between the end and the take-over, and one of the two generations is always assignable.
+// A candidate takes over in the same log entry that ends the previous generation. That entry is one of three kinds: the completion
+// of the previous generation's final checkpoint (the cut), an entry that ends the generation for another reason, or a TakeOver
+// command. A leader therefore cannot die between the end and the take-over, and one of the two generations is always assignable.
 
 // IsCut reports whether c is a cut: the final checkpoint of a generation, from which a candidate takes over.
 func IsCut(c *holdfastv1.Checkpoint) bool {
@@ -114,8 +114,9 @@ func stoppedAt(j jobState, timeMs int64) int64 {
 	return j.Exceptions[len(j.Exceptions)-1].TimeMs
 }
 
-// `then` returns the restore point for a rollback: the one that the job `old` started from, plus the sinks in `newest`. Output that
-// `old` has completed since its start is therefore still published, although the corresponding input will be processed again.
+// `then` returns the restore point for a rollback. The result is the restore point that the job `old` started from, combined with
+// the sinks in `newest`. The output that `old` has completed since it started is therefore still published, although the
+// corresponding input will be processed again.
 func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	r := proto.CloneOf(tookOver(old))
 	if r == nil {
@@ -163,7 +164,7 @@ func withoutTopic(j jobState) map[string]bool {
 }
 
 // correctSinks redirects output that waits for a missing topic to the topic that the new version names. A sink that has already
-// published something keeps its brokers; only the user may change those.
+// published something keeps its brokers; only the user may change the brokers of such a sink.
 func correctSinks(j jobState, missing map[string]bool, applies func(*holdfastv1.SinkSpec) bool) {
 	for _, s := range j.Sinks {
 		i := slices.IndexFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == s.OperatorUid })
@@ -187,8 +188,8 @@ func correctSinks(j jobState, missing map[string]bool, applies func(*holdfastv1.
 	}
 }
 
-// OutputFirst reports whether a job must wait until the output that it took over is published. Otherwise a sink that the program writes itself
-// would put newer records ahead of that output.
+// OutputFirst reports whether a job must wait until the output inherited from an earlier job is published. Otherwise a sink that
+// the program writes itself would put newer records ahead of that output.
 func OutputFirst(j jobState) bool {
 	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool {
 		return IsTakenOver(s) && len(s.Units) > 0 && slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {
@@ -238,8 +239,8 @@ func (m *Machine) createState(j jobState, v vertexState) {
 // boundedBy is the prefix of the Kafka source properties that define where the source ends.
 const boundedBy = "scan.bounded"
 
-// readsAlike reports whether two sources have the same splits. Their starting points do not matter, because the positions record
-// them. Any property of a program's own connector may affect its splits.
+// readsAlike reports whether two sources have the same splits. The sources' starting points are ignored, because starting points
+// are recorded in the positions. For a program's own connector, any property may affect the splits.
 func readsAlike(a, b *holdfastv1.SourceSpec) bool {
 	ends := func(s *holdfastv1.SourceSpec) map[string]string {
 		out := maps.Clone(s.GetProperties())

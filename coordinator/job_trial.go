@@ -30,8 +30,8 @@ func FailsTrial(j jobState) bool {
 	return (j.OnTrial || j.AwaitsResults) && !Ended(j.Status) && (j.TrialFailures >= trialFailures || suspended)
 }
 
-// endTrial ends each part of a trial that the completed checkpoint c proves to be passed. Reading an empty topic does not pass any
-// part. If failures in that part had already created a rollback candidate, endTrial cancels the candidate.
+// endTrial ends each part of a trial that the job has passed, judging by the completed checkpoint c. Reading an empty topic does
+// not pass any part. If failures in the passed part had already created a rollback candidate, endTrial cancels the candidate.
 func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 	moved, emitted := j.OnTrial && hasMoved(j, c), j.AwaitsResults && hasResults(j, c)
 	j.OnTrial, j.AwaitsResults = j.OnTrial && !moved, j.AwaitsResults && !emitted
@@ -66,7 +66,7 @@ func hasResults(j jobState, c *holdfastv1.Checkpoint) bool {
 	return !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Definition.GetWindows() != nil && emitted[o.Uid] == 0 })
 }
 
-// hasMoved reports whether a checkpoint shows progress beyond its job's restore point.
+// hasMoved reports whether a checkpoint shows progress beyond the job's restore point.
 func hasMoved(j jobState, c *holdfastv1.Checkpoint) bool {
 	began := map[splitKey]int64{}
 	for _, v := range j.Vertices {

@@ -11,14 +11,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A specification need not declare the key type of a stream. The processes therefore report the key types that they saw in each
-// checkpoint. The next attempt receives these types and refuses keys of another type, which would miss their state and silently
-// start with new values.
+// A specification need not declare the key type of a stream. The processes therefore report the key types that they have seen, with
+// each checkpoint. The next attempt receives these types and refuses keys of another type. Such keys would not find the existing
+// state, and would silently start with new values.
 
 // KeyTypes lists the types that the keys of an operator can have.
 var KeyTypes = []string{"bytes", "string", "int64", "float64", "bool", "json"}
 
-// DeclaredKeyType returns the key type that a specification declares for an operator, or "" if it declares none.
+// DeclaredKeyType returns the key type that a specification declares for an operator, or "" if none is declared.
 func DeclaredKeyType(o *holdfastv1.Operator) string {
 	for _, in := range o.GetInputs() {
 		if in.GetKeyType() != "" {
@@ -81,7 +81,7 @@ func (m *Machine) continueKeyTypes(j, from jobState) {
 	}
 }
 
-// KeyTypesOf returns the key types of the state of a job's operators, as far as they are known.
+// KeyTypesOf returns the key types of the state of a job's operators, as far as the types are known.
 func (view *View) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
 	j := view.byID[jobID]
 	if j == nil {

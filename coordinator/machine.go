@@ -30,8 +30,8 @@ const (
 	MaxExceptions = 16
 )
 
-// KeyedState is the part of the memory backend's replicated state that the machine controls. Its methods are called in log order, and must be
-// as deterministic as the machine.
+// KeyedState is the part of the memory backend's replicated state that the machine controls. The methods of KeyedState are called
+// in log order, and must be as deterministic as the machine.
 type KeyedState interface {
 	// Create makes the empty state of a subtask.
 	Create(subtask uint64, space Space)
@@ -80,7 +80,8 @@ type SubtaskRef struct {
 	Subtask subtaskState
 }
 
-// Machine is the replicated half of the coordinator. Its methods are the transitions that change the state in its View.
+// Machine is the replicated half of the coordinator. Its methods are the transitions that change the state, which is held in a
+// View.
 //
 // A Machine is not safe for concurrent use. The caller guards it with a read-write lock, held exclusively for Apply and in shared
 // mode for reading.
@@ -88,7 +89,7 @@ type Machine struct {
 	*View
 
 	// handsOver lists the jobs that ended or completed a final checkpoint (a cut) in the current log entry. At the end of the
-	// entry, either a candidate takes over from each job, or the job resumes from its cut. The list is empty between entries.
+	// entry, each listed job is either taken over by a candidate or resumed from its cut. The list is empty between entries.
 	handsOver []jobState
 	// `drained` lists the jobs for which the current log entry completed a checkpoint that ends attempts.
 	drained []jobState
@@ -225,8 +226,7 @@ func (m *Machine) TakeTouched() []string {
 
 func (m *Machine) touch(j jobState) { m.touched[j.JobId] = struct{}{} }
 
-// requestKey builds the key of a request from its call, its job and the caller's request id. It returns "" if there is no request
-// id.
+// requestKey builds a request's key from the call, the job id and the caller's request id. It returns "" if there is no request id.
 func requestKey(call, jobID, requestID string) string {
 	if requestID == "" {
 		return ""
@@ -234,7 +234,7 @@ func requestKey(call, jobID, requestID string) string {
 	return call + " " + jobID + " " + requestID
 }
 
-// keepResult stores the result of an admin call under its request id, so that a retry of the call gets the same answer.
+// keepResult stores the result of an admin call under the call's request id, so that a retry of the call gets the same answer.
 func (m *Machine) keepResult(key, jobID string, r *internalv1.CommandResult) {
 	if key == "" {
 		return

@@ -39,7 +39,7 @@ func (view *View) Records() []*internalv1.Record {
 }
 
 // RestoreMachine builds a machine from records, on top of keyed state that was restored separately. The error matches
-// ErrClusterVersion if this build does not support the version of the cluster that wrote them.
+// ErrClusterVersion if this build does not support the version of the cluster that wrote the records.
 func RestoreMachine(keyed KeyedState, records []*internalv1.Record) (*Machine, error) {
 	m := NewMachine(keyed)
 	for i, rec := range records {
@@ -128,7 +128,8 @@ func unitsOf(j jobState) (out []*[]*holdfastv1.OutputUnit) {
 	return out
 }
 
-// handlesOf returns pointers to a job's lists of recorded handles, except those of incomplete acks, which still change.
+// handlesOf returns pointers to a job's lists of recorded handles, except for the lists of incomplete acks, because those lists
+// still change.
 func handlesOf(j jobState) (out []*[]*holdfastv1.StateHandle) {
 	of := func(c *holdfastv1.Checkpoint) {
 		for _, a := range c.GetAcks() {
@@ -144,7 +145,8 @@ func handlesOf(j jobState) (out []*[]*holdfastv1.StateHandle) {
 }
 
 // jobRecord returns a copy of a job for a log snapshot (invariant 8). Handles and output units are shared with the job instead of
-// copied: they may take many megabytes, and never change once recorded. The caller must have exclusive access to the machine.
+// copied: these parts may take many megabytes, and never change once recorded. The caller must have exclusive access to the
+// machine.
 func jobRecord(j jobState) *internalv1.Job {
 	handles, units := handlesOf(j), unitsOf(j)
 	lentHandles, lentUnits := lend(handles), lend(units)
@@ -154,7 +156,7 @@ func jobRecord(j jobState) *internalv1.Job {
 	return out
 }
 
-// `lend` removes the given lists from a record and returns them.
+// `lend` removes the given lists from a record and returns the removed lists.
 func lend[T any](from []*[]T) [][]T {
 	lent := make([][]T, len(from))
 	for i, l := range from {

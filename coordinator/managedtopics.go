@@ -11,9 +11,10 @@ import (
 )
 
 // A managed topic connects two parts of a job, and is useful only to that job and to jobs that continue it. The topic is therefore
-// deleted together with the job's last state. It is kept if a savepoint may exist, because the cluster does not know when the user
-// deletes a savepoint. Nodes delete only topics that they write to, because they have no access to others. They also check the
-// recorded topic id to make sure that the job created the topic, because a name may be wrong or may have been reused.
+// deleted together with the job's last state. The topic is kept if a savepoint may exist, because the cluster does not know when
+// the user deletes a savepoint. A node deletes only topics that it writes to, because it has no access to other topics. A topic
+// name may be wrong or may have been reused, so the node also checks the recorded topic id to make sure that the job created the
+// topic.
 
 // maxTopicIDs is how many ids a job remembers for one topic name. Several Kafka clusters may each have a topic of that name.
 const maxTopicIDs = 4
@@ -86,7 +87,8 @@ func (m *Machine) settleTopics(j jobState) {
 }
 
 // keepTopics cancels the deletion of managed topics that a new job uses. The job also inherits the topics that were created by
-// earlier jobs with the same name. If the new job starts from the snapshot of an ended job, it inherits that job's topics too.
+// earlier jobs with the same name. If the new job starts from the snapshot of an ended job, the new job inherits the ended job's
+// topics too.
 func (m *Machine) keepTopics(j jobState) {
 	for _, x := range m.jobs {
 		spared := x.DeleteTopics && sharesTopic(j, managedTopics(x))
@@ -100,9 +102,9 @@ func (m *Machine) keepTopics(j jobState) {
 	}
 }
 
-// continueTopics passes the managed topics of the job `from` on to j, which continues that job. It also records whether a savepoint
-// may still need those topics. If `from` wrote to one of the topics without marking it as managed, continueTopics assumes that such
-// a savepoint exists.
+// continueTopics passes the managed topics of the job `from` on to j, which continues that job. continueTopics also records whether
+// a savepoint may still need those topics. If `from` wrote to one of the topics without marking it as managed, continueTopics
+// assumes that such a savepoint exists.
 func (m *Machine) continueTopics(j, from jobState) {
 	m.noteCreated(j, from.CreatedTopics)
 	j.SavepointMade = m.Has(feature.ManagedTopics) && (from.SavepointMade || slices.ContainsFunc(from.Spec.Operators, func(o *holdfastv1.Operator) bool {
@@ -110,8 +112,8 @@ func (m *Machine) continueTopics(j, from jobState) {
 	}))
 }
 
-// TopicDeletion lists the managed topics of a job that are to be deleted. The node that deletes them reports the deletion with
-// FilesDeleted.
+// TopicDeletion lists the managed topics of a job that are to be deleted. The node that deletes the topics reports the deletion
+// with FilesDeleted.
 type TopicDeletion struct {
 	JobID string
 	Sinks []*holdfastv1.SinkSpec

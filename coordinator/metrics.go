@@ -21,8 +21,8 @@ const (
 	reasonSecondAck = "SECOND_ACK"
 )
 
-// Metrics count the commands that a node's machine applies. The machine never reads them, so it stays deterministic. Every node
-// applies the whole log, including the entries that it replays at startup.
+// Metrics count the commands that a node's machine applies. The machine never reads the metrics, so the machine stays
+// deterministic. Every node applies the whole log, including the entries that it replays at startup.
 type Metrics struct {
 	applied  []prometheus.Counter // by field number of Command.command
 	names    []string             // the same
@@ -79,7 +79,7 @@ func NewMetrics() *Metrics {
 // Collectors returns the collectors to register.
 func (m *Metrics) Collectors() []prometheus.Collector { return m.all }
 
-// countApplied counts a command and the error of its result, if there is one.
+// countApplied counts a command and the error of the command's result, if there is one.
 func (m *Metrics) countApplied(cmd *internalv1.Command, r *internalv1.CommandResult) {
 	n := fieldNumber(cmd)
 	if m.applied[n] == nil {
@@ -269,8 +269,7 @@ func (view *View) recordBytes() int {
 	return n
 }
 
-// StateRef names a state of a job that has not ended, with the subtasks that
-// hold it.
+// StateRef identifies one state of a job that has not ended, and lists the subtasks that hold the state.
 type StateRef struct {
 	Job, Operator, State string
 	StateID              uint32

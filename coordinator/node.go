@@ -46,8 +46,8 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 	return &internalv1.CommandResult{}
 }
 
-// applyForgetNode drops the record of a former member. Subtasks that the node hosts keep their tokens, because the node may serve
-// them until their streams have moved. State that exists only on that node counts as lost.
+// applyForgetNode drops the record of a former member. Subtasks that the node hosts keep their tokens, because the node may keep
+// serving those subtasks until their streams have moved. State that exists only on that node counts as lost.
 func (m *Machine) applyForgetNode(index uint64, c *internalv1.ForgetNode) *internalv1.CommandResult {
 	was := m.NodeRecord(c.NodeId)
 	m.nodes = slices.DeleteFunc(m.nodes, func(n *internalv1.Node) bool { return n.NodeId == c.NodeId })
@@ -84,8 +84,8 @@ func (view *View) NodeName(id string) string {
 	return ""
 }
 
-// ClientAddresses returns the client addresses of the registered nodes. It omits agents, which serve their own machine and often cannot be
-// reached from others.
+// ClientAddresses returns the client addresses of the registered nodes. It omits agents, which serve their own machine and often
+// cannot be reached from other machines.
 func (view *View) ClientAddresses() []string {
 	var out []string
 	for _, n := range view.SortedNodes() {
@@ -100,7 +100,7 @@ func (view *View) ClientAddresses() []string {
 // subtask's host.
 const MemoryBackend = "memory"
 
-// oldNames maps backends to their former names, which messages show next to the current ones.
+// oldNames maps each backend to its former name. Messages show the former name next to the current name.
 var oldNames = map[string]string{MemoryBackend: "jobmanager", "filesystem": "hashmap"}
 
 // OnHost reports whether a job keeps its working state on the state hosts of its subtasks.
@@ -163,8 +163,8 @@ const CheckpointIDStep = 1 << 32
 
 // Refound turns the state of a lost cluster into the state of a new cluster, whose log continues after `index`. Everything after
 // the log snapshot is missing, so no process may resume where it was. Refound therefore ends every attempt with a token that nobody
-// holds, aborts every pending checkpoint, and forgets the old members. It keeps the jobs, their keyed state, completed checkpoints
-// and request results.
+// holds, aborts every pending checkpoint, and forgets the old members. Refound keeps the jobs, their keyed state, completed
+// checkpoints and request results.
 func (m *Machine) Refound(index uint64) {
 	m.nodes = nil
 	for _, j := range m.jobs {
@@ -183,7 +183,7 @@ func (m *Machine) Refound(index uint64) {
 		ForSubtasks(j, func(_ vertexState, st subtaskState) {
 			switch {
 			case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
-				// The subtask has finished permanently, but no stream of the lost cluster may match it.
+				// The subtask has finished permanently, but no stream of the lost cluster may match the subtask.
 				st.NodeId, st.InstanceId, st.ProcessId = "", "", ""
 				m.setSession(st, "")
 			case st.Attempt != 0:

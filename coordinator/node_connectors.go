@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// checkNodes refuses a job unless every registered node could host it and run its connectors.
+// checkNodes refuses a job unless every registered node could host the job and run the job's connectors.
 func (m *Machine) checkNodes(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	if e := m.checkBackend(s); e != nil {
 		return e

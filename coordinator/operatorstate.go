@@ -17,7 +17,7 @@ const (
 )
 
 // OperatorStateFormat is both the format and the name of the snapshot part that holds a subtask's operator state. No state backend
-// may use it.
+// may use this name.
 const OperatorStateFormat = "operator-state"
 
 // OperatorStateLimit returns the size limit on a subtask's operator state for the given state backend.
@@ -131,7 +131,7 @@ func UnionState(declared []DeclaredOperatorState) *DeclaredOperatorState {
 	return &declared[i]
 }
 
-// checkUnion refuses a subtask's part if it would give the chain more operator state than an attempt can start with. Such a
+// checkUnion refuses a subtask's part if the part would give the chain more operator state than an attempt can start with. Such a
 // checkpoint could not be restored.
 func checkUnion(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	own := OperatorStatePart(handles)
@@ -143,7 +143,7 @@ func checkUnion(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.E
 		return nil
 	}
 	// Add up the sizes of the other subtasks' operator state twice: as acked in the pending checkpoint, and as the final states
-	// that later checkpoints will contain. The two differ for a subtask that finished after it acked.
+	// that later checkpoints will contain. The two differ for a subtask that finished after sending its ack.
 	acked, ended := uint64(0), uint64(0)
 	for _, a := range ref.Job.Pending.GetAcks() {
 		if isAckOf(ref.Vertex, a) && a.SubtaskId != ref.Subtask.Id {
@@ -168,8 +168,8 @@ func unionTooLarge(union DeclaredOperatorState, total uint64) string {
 }
 
 // CheckRestoredOperatorState estimates whether attempts at the given parallelism can start with the restored operator state. `was`
-// is the earlier number of subtasks, and `total` is the size of their state in bytes. If in doubt, it allows the restore, because
-// the exact size is known only after an attempt has read the state.
+// is the earlier number of subtasks, and `total` is the size of those subtasks' state in bytes. If in doubt, the restore is
+// allowed, because the exact size is known only after an attempt has read the state.
 func CheckRestoredOperatorState(declared []DeclaredOperatorState, total uint64, was, parallelism uint32) *holdfastv1.Error {
 	if len(declared) == 0 {
 		return nil

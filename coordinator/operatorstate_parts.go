@@ -10,7 +10,7 @@ import (
 )
 
 // DistributeOperatorStates returns the operator state that each new subtask starts with, given the state of the old subtasks by
-// index (nil for a subtask without any). It follows Flink's RoundRobinOperatorStateRepartitioner:
+// index (nil for a subtask without any). The distribution follows Flink's RoundRobinOperatorStateRepartitioner:
 //
 //   - SPLIT_DISTRIBUTE: the elements of all old subtasks, in order, are divided into slices whose sizes differ by at most one.
 //     The subtasks that get an extra element rotate from state to state. At the same parallelism every subtask keeps its own

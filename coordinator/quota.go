@@ -35,7 +35,7 @@ const (
 // MaxQuotas is the maximum number of subjects that have a quota. maxSubjectBytes is the maximum length of a subject.
 const MaxQuotas, maxSubjectBytes = 10_000, 1024
 
-// defaultQuotas apply unless an administrator has replaced them. They are sorted by subject.
+// defaultQuotas apply unless an administrator has replaced them. The list is sorted by subject.
 var defaultQuotas = []*holdfastv1.Quota{
 	{Subject: ClusterSubject, LogBytes: proto.Uint64(1 << 30)},
 	{Subject: JobSubject + eachName, LogBytes: proto.Uint64(256 << 20)},
@@ -60,7 +60,7 @@ func findQuota(quotas []*holdfastv1.Quota, subject string) (index int, found boo
 	return slices.BinarySearchFunc(quotas, subject, func(q *holdfastv1.Quota, s string) int { return strings.Compare(q.Subject, s) })
 }
 
-// withQuota returns a copy of `quotas` in which q replaces the limits of q's subject. It does not modify its arguments.
+// withQuota returns a copy of `quotas` in which q replaces the limits of q's subject. The arguments are not modified.
 func withQuota(quotas []*holdfastv1.Quota, q *holdfastv1.Quota, clear bool) []*holdfastv1.Quota {
 	next := &holdfastv1.Quota{}
 	quotas = slices.Clone(quotas)
@@ -155,8 +155,8 @@ func limitIn(quotas []*holdfastv1.Quota, subject string, r holdfastv1.Resource) 
 	return quotas[i].Subtasks
 }
 
-// AdmitSubtasks refuses a new job, or the next generation of `cur`, if its subtasks would exceed a quota. A generation with no more
-// subtasks than `cur` is always admitted, so that a lowered quota does not prevent a job from being fixed.
+// AdmitSubtasks refuses a new job, or the next generation of `cur`, if the new subtasks would exceed a quota. A generation with no
+// more subtasks than `cur` is always admitted, so that a lowered quota does not prevent a job from being fixed.
 func (view *View) AdmitSubtasks(j, cur jobState) *holdfastv1.Error {
 	wanted, had := view.QuotaUse(j, subtaskCount), uint64(CountSubtasks(cmp.Or(cur, &internalv1.Job{})))
 	for _, subject := range QuotaSubjects(&internalv1.Job{Spec: j.Spec, Owner: cmp.Or(cur.GetOwner(), j.Owner)}) {

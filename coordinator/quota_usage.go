@@ -84,7 +84,8 @@ func (view *View) Usage() []*holdfastv1.Usage {
 	return all
 }
 
-// UsageOf lists the resources that a job uses, and the usage of its owner and of the cluster wherever those have a quota.
+// UsageOf lists the resources that a job uses. It also lists the usage of the job's owner and of the cluster, for each resource on
+// which they have a quota.
 func (view *View) UsageOf(jobID string) (all []*holdfastv1.Usage) {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) || j.Candidate {
@@ -108,8 +109,8 @@ func (view *View) UsageOf(jobID string) (all []*holdfastv1.Usage) {
 	return all
 }
 
-// LogUsage returns the number of state bytes that a job keeps in the log, and the job's own quota for them. A limit of 0 means
-// unlimited.
+// LogUsage returns the number of state bytes that a job keeps in the log, and the job's own quota for those bytes. A limit of 0
+// means unlimited.
 func (view *View) LogUsage(jobID string) (used, limit uint64) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -118,7 +119,7 @@ func (view *View) LogUsage(jobID string) (used, limit uint64) {
 	return view.QuotaUse(j, logBytes), view.QuotaLimit(JobSubject+j.Spec.Name, logBytes)
 }
 
-// JobsInLog yields the id of each job whose state is in the log, together with the ids of its subtasks. That includes ended jobs
+// JobsInLog yields the id of each job whose state is in the log, together with the ids of its subtasks. The jobs include ended jobs
 // that keep their state.
 func (view *View) JobsInLog() iter.Seq2[string, []uint64] {
 	return func(yield func(string, []uint64) bool) {

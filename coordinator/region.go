@@ -9,9 +9,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The subtasks of a region share one attempt: a single log entry assigns all of them, and when one attempt ends, all end (rule X1
-// of docs/exchange.md). The index of that entry is therefore the fencing token of each subtask, and distinguishes the records of
-// different attempts.
+// The subtasks of a region share one attempt: a single log entry assigns all of the subtasks, and when one attempt ends, all end
+// (rule X1 of docs/exchange.md). The index of that entry is therefore the fencing token of each subtask, and distinguishes the
+// records of different attempts.
 
 // ForRegion visits all subtasks in the region of a vertex, including the vertex's own. It visits none if the vertex is in no
 // region.
@@ -69,7 +69,7 @@ func (m *Machine) endRegionsOf(index uint64, node string, timeMs int64, why *hol
 	}
 }
 
-// loseRegion ends the attempts of a region because the process of one of its subtasks is gone.
+// loseRegion ends the attempts of a region because the process of one of the region's subtasks is gone.
 func (m *Machine) loseRegion(index uint64, ref SubtaskRef, why *holdfastv1.Error, timeMs int64) {
 	m.remember(ref, why, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, timeMs)
 	m.fence(index, ref.Subtask, holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING)
@@ -102,8 +102,8 @@ func (m *Machine) applyLoseOfRegion(index uint64, ref SubtaskRef, c *internalv1.
 }
 
 // countEnds calls countEnd for the attempts that ended because their processes died. A process may have been handling several
-// records, only one of which killed it, so at most one record is blamed for each death. Records that arrived on an edge are
-// preferred, since sources run ahead of their downstream subtasks.
+// records, only one of which killed the process, so at most one record is blamed for each death. Records that arrived on an edge
+// are preferred, since sources run ahead of the downstream subtasks.
 func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs int64) (SubtaskRef, *holdfastv1.Error) {
 	behindEdges := m.Has(feature.FatalAfterEdges)
 	if behindEdges {

@@ -53,7 +53,8 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	return j.Spec.Checkpoint.SavepointDirectory, nil
 }
 
-// mayBeginSavepoint limits the number of savepoints that are waiting to be written, because each one keeps its checkpoint retained.
+// mayBeginSavepoint limits the number of savepoints that are waiting to be written, because each waiting savepoint forces its
+// checkpoint to be retained.
 func mayBeginSavepoint(j jobState) *holdfastv1.Error {
 	waiting := 0
 	for _, c := range j.History {
@@ -107,7 +108,7 @@ func (m *Machine) saveNewest(index uint64, j jobState, c *internalv1.BeginCheckp
 }
 
 // saveRestored answers a savepoint request for a job that has no state of its own yet, by returning the savepoint that the job
-// started from. The user owns that savepoint from now on, even if the job had claimed it.
+// started from. The user owns that savepoint from now on, even if the job had claimed the savepoint.
 func (m *Machine) saveRestored(index uint64, j jobState, c *internalv1.BeginCheckpoint, directory string) *internalv1.CommandResult {
 	chk := &holdfastv1.Checkpoint{
 		Id: j.NextCheckpointId, Status: holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED, Kind: c.Kind, Then: c.Then, Trigger: c.Trigger,
@@ -156,7 +157,7 @@ func (m *Machine) stopFailed(index uint64, j jobState) {
 	m.settleStatus(j)
 }
 
-// OperationOf returns the status of a requested checkpoint or savepoint. A savepoint is done when it is written.
+// OperationOf returns the status of a requested checkpoint or savepoint. A savepoint is done once it has been written.
 func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfastv1.Error) {
 	savepoint := c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 	switch {
@@ -173,7 +174,8 @@ func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfas
 }
 
 // A job without periodic checkpoints takes a checkpoint only for a savepoint. That checkpoint captures the current state and the
-// source positions, which only the processes know. It is kept until the savepoint is written, and no attempt restores its state.
+// source positions, which only the processes know. The checkpoint is kept until the savepoint is written, and no attempt restores
+// from the checkpoint.
 
 // filesThreshold is the inline threshold for a savepoint of a job without periodic checkpoints. Hosts put state up to this size
 // into the log, and write larger state to files.

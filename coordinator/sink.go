@@ -9,8 +9,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file handles EXACTLY_ONCE output (docs/exactly-once.md). A job has one sink record for each subtask of a Kafka sink, and one
-// for each other sink. Completed checkpoints add units of output to these records, and publishing removes them.
+// This file handles EXACTLY_ONCE output (docs/exactly-once.md). A job has one sink record for each subtask of a Kafka sink, and a
+// single record for any other sink. A completed checkpoint adds units of output to a record. A unit is removed once it is
+// published.
 
 // MaxUnits is how many entries (units or packs) may wait in a sink before periodic checkpoints are held back.
 const MaxUnits = 1024
@@ -21,7 +22,7 @@ const OutputFormat = "sink-output"
 type sinkState = *internalv1.Sink
 
 // SinkID returns the id of a sink's subtask. The id serves as the transactional.id and as the consumer group of the sink's marker.
-// It contains the job's id, so it is never reused.
+// A sink id contains the job's id, and is therefore never reused.
 func SinkID(jobID, operatorUID string, index uint32) string {
 	return fmt.Sprintf("%s/%s/%d", jobID, operatorUID, index)
 }
@@ -50,7 +51,7 @@ func Resumable(ref SubtaskRef) bool {
 	return !OnHost(ref.Job) && !hasOutput(ref) && ref.Vertex.Region == 0
 }
 
-// makeSinks creates the records of a job's own sinks, after the records of the sinks that it took over.
+// makeSinks creates the records of a job's own sinks. They are placed after the records of the sinks that the job took over.
 func makeSinks(j jobState) {
 	for _, o := range j.Spec.Operators {
 		if !exactlyOnce(o) {
@@ -115,9 +116,10 @@ func newestHash(s sinkState) []byte {
 	return s.PublishedSequenceSha256
 }
 
-// Publishes reports whether a sink needs a publisher. A running job's own sink always does, at least to write its first marker. An
-// ended job's own sink does only while output remains. A sink taken over from another job does for as long as its record exists,
-// but not until the sinks before it have finished, because its marker may be ahead of the units that it would be given.
+// Publishes reports whether a sink needs a publisher. A running job's own sink always needs one, at least to write the first
+// marker. An ended job's own sink needs one only while output remains. A sink taken over from another job needs a publisher for as
+// long as the sink's record exists, but only once the preceding sinks have finished. Until then, the sink's marker may be ahead of
+// the units that the publisher would be given.
 func Publishes(j jobState, s sinkState) bool {
 	if IsTakenOver(s) {
 		return handedOut(j, s)

@@ -47,7 +47,7 @@ func redirect(s sinkState, old, spec *holdfastv1.SinkSpec) {
 	case !s.Opened && !s.OpenedUnknown && s.Published == 0:
 	case MarkerPlace(old) != MarkerPlace(spec):
 		s.Resolved, s.Opened, s.OpenedUnknown = proto.Uint64(s.Published), true, false
-		s.MarkerTopics = nil // the new brokers have no such topics, and the sink may lack permission to look for them
+		s.MarkerTopics = nil // the new brokers have no such topics, and the sink may lack permission to look for those topics
 	case !Gathered(old) && first != spec.Topics[0] && !slices.Contains(s.MarkerTopics, first):
 		s.MarkerTopics = append(slices.Clip(s.MarkerTopics), first)
 	}

@@ -79,8 +79,8 @@ func outputOf(j jobState, subtask uint64) *internalv1.AckedOutput {
 	return nil
 }
 
-// joinOutputs appends the outputs in `more` to those in `have`, without modifying `have`. Content that was split continues in the
-// first output of the next part.
+// joinOutputs appends the outputs in `more` to the outputs in `have`, without modifying `have`. Content that was split continues in
+// the first output of the next part.
 func joinOutputs(have, more []*internalv1.SinkOutputHandle) []*internalv1.SinkOutputHandle {
 	if len(have) == 0 || len(more) == 0 {
 		return append(slices.Clip(have), more...)

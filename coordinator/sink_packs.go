@@ -48,8 +48,8 @@ func EntryOf(entries []*holdfastv1.OutputUnit, checkpoint uint64) int {
 	})
 }
 
-// packable returns the entries of a sink that may be packed: those up to the oldest retained checkpoint. Later entries stay
-// separate, because a snapshot must be able to list exactly the output up to its own checkpoint.
+// packable returns the entries of a sink that may be packed: the entries up to the oldest retained checkpoint. Later entries stay
+// separate, because a snapshot must be able to list exactly the output up to the snapshot's checkpoint.
 func (view *View) packable(j jobState, s sinkState) []*holdfastv1.OutputUnit {
 	if !view.Has(feature.Packs) || IsTakenOver(s) || Ended(j.Status) || j.Spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		return nil
@@ -58,7 +58,7 @@ func (view *View) packable(j jobState, s sinkState) []*holdfastv1.OutputUnit {
 	return s.Units[:sort.Search(len(s.Units), func(i int) bool { return s.Units[i].CheckpointId > oldest })]
 }
 
-// Packable returns the entries of a sink that its publisher may pack now. They are shared with the machine.
+// Packable returns the entries of a sink that the sink's publisher may pack now. The entries are shared with the machine.
 func (view *View) Packable(jobID, sinkID string) []*holdfastv1.OutputUnit {
 	if s := sinkOf(view.byID[jobID], sinkID); s != nil {
 		return view.packable(view.byID[jobID], s)
@@ -84,7 +84,7 @@ func (m *Machine) packed(j jobState, s sinkState, pack *holdfastv1.OutputUnit) *
 	return &internalv1.CommandResult{FencingToken: s.Token}
 }
 
-// Discards returns the units that have discarded records, including those in packs.
+// Discards returns the units that have discarded records, including units inside packs.
 func Discards(entries []*holdfastv1.OutputUnit) (units []*holdfastv1.OutputUnit) {
 	for _, u := range entries {
 		units = append(units, u.Pack.GetDiscarded()...)

@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// applyAssignPublishers assigns sinks to node processes, with the index of this entry as their token (rule E14). It skips a sink
-// whose publisher has changed since the proposal.
+// applyAssignPublishers assigns sinks to node processes, and uses the index of this log entry as the token of each assignment (rule
+// E14). A sink is skipped if its publisher has changed since the proposal.
 func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublishers) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil {
@@ -84,8 +84,8 @@ func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandR
 }
 
 // `published` records that a sink's output has been published up to the unit given in c. The position never decreases, and must
-// refer to an existing unit. For a taken-over sink, it may also be any checkpoint from the sink's border (its last checkpoint)
-// onwards, because another job may continue the sink.
+// refer to an existing unit. For a taken-over sink, the position may also be any checkpoint from the sink's border (its last
+// checkpoint) onwards, because another job may continue the sink.
 func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (e *holdfastv1.Error, changed bool) {
 	n := c.GetPublished()
 	known := IsTakenOver(s) && n >= s.Border || EntryOf(s.Units, n) >= 0
@@ -106,7 +106,7 @@ func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (
 		s.PublishedSequenceSha256 = s.Units[through-1].SequenceSha256
 	}
 	m.releaseUnits(j, s, s.Units[:through])
-	// Copy, so that readers of the old slice still see their units.
+	// Copy the slice, so that readers of the old slice still see the same units.
 	s.Units = slices.Clone(s.Units[through:])
 	s.Published, s.RejectedRows, s.DroppedFields = n, s.RejectedRows+c.RejectedRows, s.DroppedFields+c.DroppedFields
 	m.countRejected(j, s.OperatorUid, c.RejectedRows)
@@ -127,8 +127,8 @@ func (m *Machine) opened(s sinkState) {
 	}
 }
 
-// `closed` records that a sink is closed to further publishing. Either this job took the sink over and has finished it, or the job
-// has ended and a job outside this cluster has taken the sink over.
+// `closed` records that a sink is closed to further publishing. Either this job took the sink over and has finished publishing the
+// sink's output, or the job has ended and a job outside this cluster has taken the sink over.
 func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed bool) {
 	switch {
 	case IsTakenOver(s):
@@ -142,9 +142,9 @@ func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed 
 	return nil, true
 }
 
-// dropTakenOver removes a taken-over sink from the job's record. `decided` is set if the user redirected the sink or discarded its
-// output. In that case the marker at the original target does not show that the sink is finished, so dropTakenOver records this
-// fact in the job that created the sink.
+// dropTakenOver removes a taken-over sink from the job's record. `decided` is set if the user redirected the sink or discarded the
+// sink's output. In that case the marker at the original target does not show that the sink is finished, so dropTakenOver records
+// this fact in the job that created the sink.
 func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 	j.Sinks = slices.DeleteFunc(slices.Clone(j.Sinks), func(x sinkState) bool { return x == s })
 	if from := m.byID[lineage(s.Id)]; from != nil && s.Close && decided {
@@ -153,7 +153,7 @@ func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 	}
 }
 
-// settleSinks removes finished sinks from the job's record, and releases the files that an ended job kept for them.
+// settleSinks removes finished sinks from the job's record, and releases the files that an ended job kept for those sinks.
 func (m *Machine) settleSinks(j jobState) {
 	done := func(s sinkState) bool { return IsTakenOver(s) && !s.Close && s.Published >= s.Border }
 	if slices.ContainsFunc(j.Sinks, done) {
@@ -197,8 +197,8 @@ func (m *Machine) applyResolveSink(index uint64, c *internalv1.ResolveSink) *int
 	return res
 }
 
-// handedOut reports whether the units of a sink may be published now. The sinks of earlier jobs must finish first (rule E14); they
-// come first in the job's record.
+// handedOut reports whether the units of a sink may be published now. The sinks of earlier jobs must finish first (rule E14). Those
+// sinks come first in the job's record.
 func handedOut(j jobState, s sinkState) bool { return lineage(s.Id) == lineage(j.Sinks[0].Id) }
 
 // sinkTokenIsCurrent reports whether a token belongs to the most recent publisher of a sink (rule E14).

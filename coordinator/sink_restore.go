@@ -12,7 +12,8 @@ import (
 )
 
 // A snapshot may contain output that was unpublished when the snapshot was written. A job restored from the snapshot first finishes
-// the original job's sinks, under their original ids and up to the snapshot. Only then does it publish its own output (rule E15).
+// the original job's sinks, under the original sink ids and up to the snapshot. Only then does the restored job publish its own
+// output (rule E15).
 
 // `forks` reports whether the job that wrote a snapshot keeps running alongside the restored job.
 func forks(r *internalv1.Restore) bool {
@@ -144,8 +145,8 @@ func (m *Machine) checkSinkSnapshots(r *internalv1.Restore) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the sinks of the restore do not come from a snapshot", "field", "restore")
 }
 
-// takeOverSinks gives a new job the sinks of the snapshot that it starts from. If the job that wrote the snapshot has ended in this
-// cluster, that job loses those sinks.
+// takeOverSinks gives a new job the sinks of the snapshot that the job starts from. If the job that wrote the snapshot has ended in
+// this cluster, the ended job loses the sinks.
 func (m *Machine) takeOverSinks(j jobState, r *internalv1.Restore) {
 	if len(r.GetSinks()) == 0 {
 		return
@@ -223,7 +224,7 @@ func openedUnknown(same []sinkState) bool {
 	return unknown
 }
 
-// sinksOfID returns all records of a sink: one in the job that created it, and one in each job restored from that job.
+// sinksOfID returns all records of a sink: one in the job that created the sink, and one in each job restored from that job.
 func (m *Machine) sinksOfID(id string) (out []sinkState) {
 	for _, j := range m.jobs {
 		if s := sinkOf(j, id); s != nil {
@@ -238,7 +239,7 @@ func inherited(r *internalv1.Restore, x *holdfastv1.SinkSnapshot) bool {
 	return lineage(x.Id) != r.JobId
 }
 
-// withoutSinks returns a restore point without its sinks, which the job keeps in separate records.
+// withoutSinks returns a restore point with the sinks removed. The job keeps the sinks in separate records.
 func withoutSinks(r *internalv1.Restore) *internalv1.Restore {
 	if len(r.GetSinks()) == 0 {
 		return r

@@ -9,8 +9,8 @@ import (
 )
 
 // releaseUnits frees the storage of a sink's units. Inline content is dropped immediately, because manifests hold their own copy. A
-// unit's file is kept while a retained checkpoint's manifest may name it, which is possible for any checkpoint that completed since
-// the unit was created (rule E12). The files of a taken-over sink belong to another job, and are left alone.
+// unit's file is kept while a retained checkpoint's manifest may name the file. Any checkpoint that completed after the unit was
+// created may have such a manifest (rule E12). The files of a taken-over sink belong to another job, and are left alone.
 func (m *Machine) releaseUnits(j jobState, s sinkState, units []*holdfastv1.OutputUnit) {
 	if IsTakenOver(s) {
 		return
@@ -81,8 +81,8 @@ func UnitURL(base, path string) string {
 	return strings.TrimSuffix(base, "/") + "/" + path
 }
 
-// unpublishedIn returns a job that still has to publish output from the files of a snapshot, or nil. That may be the ended job that
-// wrote the snapshot. `owner` is set for a checkpoint, which shares files with the other checkpoints of its job.
+// unpublishedIn returns a job that still has to publish output from the files of a snapshot, or nil. The result may be the ended
+// job that wrote the snapshot. `owner` is set for a checkpoint, which shares files with the other checkpoints of its job.
 func (view *View) unpublishedIn(path, owner string) jobState {
 	directory := path
 	if owner != "" {

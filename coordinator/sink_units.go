@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// emptyBehind is the backlog, in units, at which a sink stops getting empty units, so that they do not use up MaxUnits. Skipping a
-// unit is safe because each unit names its predecessor.
+// emptyBehind is the backlog, in units, at which a sink stops getting empty units, so that empty units do not use up MaxUnits.
+// Skipping a unit is safe because each unit names its predecessor.
 const emptyBehind = 64
 
 // makeUnits creates one unit of output for each sink from a completed checkpoint. Only such units can be published (rule E6).
@@ -87,9 +87,9 @@ func lowestWatermark(j jobState, s sinkState, parts []*internalv1.SinkOutputHand
 	return lowest
 }
 
-// sequenceHash returns the hash of a sink's sequence up to unit n, given the hash of the sequence before unit n (rule E10). Two
-// clusters restored from one backup give their units the same ids, and empty units the same content, so only their history
-// distinguishes them.
+// sequenceHash returns the hash of a sink's sequence up to unit n, given the hash of the sequence before unit n (rule E10). The
+// hash is needed because two clusters restored from one backup use the same unit ids, and all empty units have the same content.
+// Only the preceding units show which cluster a unit came from.
 func sequenceHash(before []byte, n uint64, content []byte) []byte {
 	h := sha256.New()
 	h.Write(before)
@@ -149,8 +149,8 @@ func unitFiles(units ...*holdfastv1.OutputUnit) (files []*holdfastv1.FileHandle)
 	return files
 }
 
-// Backlog returns the number of units, records and bytes in the given waiting entries. A pack counts in full until its last unit is
-// published.
+// Backlog returns the number of units, records and bytes in the given waiting entries. A pack counts in full until the pack's last
+// unit is published.
 func Backlog(entries []*holdfastv1.OutputUnit) (units, records, bytes uint64) {
 	for _, u := range entries {
 		units, records, bytes = units+max(u.Pack.GetUnits(), 1), records+u.Records, bytes+u.Size-u.Pack.GetIndexSize()

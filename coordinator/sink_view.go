@@ -33,11 +33,11 @@ type OutputBounds struct {
 	// Files is set if the checkpoint storage can hold files. Output larger than Threshold then goes into a file.
 	Files     bool
 	Threshold int
-	// Full is set if the job's output in the log has reached half of its limit. Output then goes into files if possible; otherwise
+	// Full is set if the job's output in the log has reached half of the limit. Output then goes into files if possible; otherwise
 	// the host makes its clients wait.
 	Full bool
 	// Rolls is set if the output must wait until a file sink starts its next file. Such output is stored in files, because each
-	// manifest would otherwise hold a copy of it.
+	// manifest would otherwise hold a copy of the output.
 	Rolls bool
 }
 
@@ -83,7 +83,7 @@ type Publication struct {
 	// Urgent is set if no more output will come, or if there is little room for more. Finished is set if the job has read all of
 	// its input.
 	Urgent, Finished bool
-	// Token is the fencing token of the assignment. The publisher includes it in every report.
+	// Token is the fencing token of the assignment. The publisher includes the token in every report.
 	Token uint64
 	// NodeID is the node that the sink is assigned to.
 	NodeID string
@@ -95,7 +95,7 @@ type Publication struct {
 	OpenedUnknown bool
 	// Published is the newest checkpoint whose output is recorded as published, or 0.
 	Published uint64
-	// PublishedHash is the hash of the sequence up to Published, or nil if it is unknown.
+	// PublishedHash is the hash of the sequence up to Published, or nil if the hash is unknown.
 	PublishedHash []byte
 	// Units lists the completed units to publish now, in order. It is empty until the job's taken-over sinks have finished.
 	Units []*holdfastv1.OutputUnit
@@ -106,7 +106,8 @@ type Publication struct {
 	Close  bool
 	// BaseURL is the directory that the units' paths are relative to, unless a path is a full URL. It is "" if there are no files.
 	BaseURL string
-	// MarkerTopics lists the topics that were the sink's first topic before a redirection. The sink's marker may be on one of them.
+	// MarkerTopics lists the topics that were the sink's first topic before a redirection. The sink's marker may be on one of these
+	// topics.
 	MarkerTopics []string
 	// Resolved is the value that the user has declared for a lost marker.
 	Resolved *uint64
@@ -126,7 +127,7 @@ func (view *View) Publications(nodeID, incarnation string) []Publication {
 	return out
 }
 
-// PublicationOf returns the current work of a publisher, or false if its assignment has ended.
+// PublicationOf returns the current work of a publisher, or false if the publisher's assignment has ended.
 func (view *View) PublicationOf(jobID, sinkID string, token uint64) (Publication, bool) {
 	j := view.byID[jobID]
 	s := sinkOf(j, sinkID)
@@ -178,8 +179,8 @@ func baseURL(j jobState, s sinkState) string {
 	return directoryURL(j)
 }
 
-// snapshotSinks returns the sinks for the manifest of a completed checkpoint, each with its currently unpublished output. Paths of
-// taken-over sinks are full URLs.
+// snapshotSinks returns the sinks for the manifest of a completed checkpoint, each with the sink's currently unpublished output.
+// Paths of taken-over sinks are full URLs.
 func snapshotSinks(j jobState, checkpoint uint64) []*holdfastv1.SinkSnapshot {
 	var out []*holdfastv1.SinkSnapshot
 	for _, s := range j.Sinks {
@@ -211,8 +212,8 @@ func absolute(base string, u *holdfastv1.OutputUnit) *holdfastv1.OutputUnit {
 	return u
 }
 
-// WaitingOutput returns all entries of a sink that are not published, with the directory of their files. The entries are shared
-// with the machine.
+// WaitingOutput returns all entries of a sink that are not published, and the directory that holds the entries' files. The entries
+// are shared with the machine.
 func (view *View) WaitingOutput(jobID, sinkID string) (entries []*holdfastv1.OutputUnit, base string) {
 	if s := sinkOf(view.byID[jobID], sinkID); s != nil {
 		return s.Units, baseURL(view.byID[jobID], s)

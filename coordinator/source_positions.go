@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// In the log, a list of positions or splits stores each topic id and the cluster id only once. An element without an id has the
-// same id as the element before it. With 1,000 partitions, the ids would otherwise make up more than half of a checkpoint.
+// In the log, a list of positions or splits stores each topic id and the cluster id only once. An element that omits an id inherits
+// the id of the preceding element. With 1,000 partitions, the ids would otherwise make up more than half of a checkpoint.
 
 // `origins` tracks the most recent id of each topic, and of the cluster, while a list of positions or splits is traversed.
 type origins struct {
@@ -18,7 +18,7 @@ type origins struct {
 	cluster string
 }
 
-// `next` takes the stored ids of the next element, and returns them with omitted ids filled in.
+// `next` takes the stored ids of the next element, and returns the complete ids, with any omitted id filled in.
 func (o *origins) next(topic string, topicID []byte, cluster string) ([]byte, string) {
 	if len(topicID) > 0 {
 		if o.topics == nil {
@@ -32,7 +32,7 @@ func (o *origins) next(topic string, topicID []byte, cluster string) ([]byte, st
 	return o.topics[topic], o.cluster
 }
 
-// `short` returns the ids that the next element must store, leaving out those that repeat.
+// `short` returns the ids that the next element must store, leaving out any id that repeats the previous one.
 func (o *origins) short(topic string, topicID []byte, cluster string) ([]byte, string) {
 	lastTopic, lastCluster := o.next(topic, nil, "")
 	o.next(topic, topicID, cluster)

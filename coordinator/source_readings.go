@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// A job's readings record the offsets at which the job began to read its Kafka topics, initially and after each rewind. They are
-// part of the job's state: a restore keeps them, and a fresh start drops them. cmd/internal/deadletters/DESIGN.md describes the
-// rule that depends on them.
+// A job's readings record the offsets at which the job began to read its Kafka topics, initially and after each rewind. Readings
+// are part of the job's state, so they survive a restore but not a fresh start. cmd/internal/deadletters/DESIGN.md describes the
+// rule that depends on the readings.
 const (
 	// maxReadings and maxReadingBytes limit the number and the total size of a job's readings. Beyond these limits, the two oldest
 	// readings are merged.
@@ -25,8 +25,8 @@ const (
 	notMoved = -1
 )
 
-// startReadings gives a job the readings of its restore point. It adds a new reading unless the job continues exactly where the
-// earlier job stopped. `from` is the earlier job, and may be nil.
+// startReadings gives a job the readings of the job's restore point. startReadings also adds a new reading unless the job continues
+// exactly where the earlier job stopped. `from` is the earlier job, and may be nil.
 func (m *Machine) startReadings(j, from jobState) {
 	if !m.Has(feature.Readings) {
 		return
@@ -43,7 +43,7 @@ func endedAt(j jobState, checkpoint uint64) bool {
 	return c != nil && c.Id == checkpoint && (IsCut(c) || stops(c) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FINISHED)
 }
 
-// addReading assigns an id to a reading and appends it to the job's readings, if the job reads from Kafka.
+// addReading assigns an id to a reading and appends the reading to the job's readings, if the job reads from Kafka.
 func addReading(j jobState, r *holdfastv1.Reading) {
 	if !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return traits.OfSource(o.Source).GetReadsTopics() }) {
 		return
@@ -65,9 +65,9 @@ func newestReading(j jobState) *holdfastv1.Reading {
 	return j.Readings[len(j.Readings)-1]
 }
 
-// noteStarts records the start offsets of a source's splits in the job's readings. `first` is set for the source's initial splits,
-// which go into the reading that the job itself began. Later splits, and the splits of a job that began no reading, go into the
-// newest reading, but only for topics that no reading mentions yet.
+// noteStarts records the start offsets of a source's splits in the job's readings. `first` is set for the source's initial splits.
+// If the job began a reading of its own, the initial splits go into that reading. Any other split goes into the newest reading, but
+// only if no reading mentions the split's topic yet.
 func noteStarts(j jobState, v vertexState, first bool) {
 	if len(j.Readings) == 0 || !traits.OfSource(sourceOf(j, v)).GetReadsTopics() {
 		return
@@ -156,7 +156,7 @@ func boundReadings(j jobState) {
 	}
 }
 
-// readingsAt returns the readings of a job up to a checkpoint, or all of them if the checkpoint is nil.
+// readingsAt returns the readings of a job up to a checkpoint, or all readings if the checkpoint is nil.
 func readingsAt(j jobState, c *holdfastv1.Checkpoint) []*holdfastv1.Reading {
 	return slices.DeleteFunc(cloneReadings(j.Readings), func(r *holdfastv1.Reading) bool { return c != nil && r.CheckpointId > c.Id })
 }

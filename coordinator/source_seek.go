@@ -178,8 +178,8 @@ func positionOf(ps []*holdfastv1.Position, p *holdfastv1.Position) *holdfastv1.P
 	return nil
 }
 
-// movedPositions returns the given positions, in the log's form, with some of them replaced by the positions of a seek. A new
-// position without a topic id inherits the id of the position that it replaces.
+// movedPositions applies a seek: it replaces positions in `have` with the matching positions in `sought`, and returns the result in
+// the log's form. A new position without a topic id inherits the id of the replaced position.
 func (m *Machine) movedPositions(have, sought []*holdfastv1.Position) (moved, replaced []*holdfastv1.Position) {
 	moved = FullPositions(have)
 	for _, s := range sought {
@@ -229,7 +229,8 @@ func forgetGap(j jobState, p *holdfastv1.Position) {
 	j.AcceptedGaps = kept
 }
 
-// PositionsOf returns the positions from which a source would continue after a restart, and the checkpoint that contains them.
+// PositionsOf returns the positions from which a source would continue after a restart, and the checkpoint that contains those
+// positions.
 func (view *View) PositionsOf(jobID, uid string) (positions []*holdfastv1.Position, checkpoint uint64) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -258,8 +259,8 @@ func (view *View) MovedFrom(jobID string) []*holdfastv1.Position {
 	return nil
 }
 
-// movedElsewhere returns an error if none of a source's restored positions belongs to its current splits. The topic then has a new
-// name, and only the user knows the matching positions in it.
+// movedElsewhere returns an error if none of a source's restored positions belongs to the source's current splits. The topic then
+// has a new name, and only the user knows the matching positions in the new topic.
 func movedElsewhere(j jobState, v vertexState) *holdfastv1.Error {
 	was := restorePositions(j, v.OperatorUid)
 	if len(was) == 0 || len(v.Splits) == 0 {

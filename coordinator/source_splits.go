@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxSplitBytes limits the total size of a source's splits, so that all their positions fit into one log entry.
+// maxSplitBytes limits the total size of a source's splits, so that the positions of all splits fit into one log entry.
 const maxSplitBytes = 192 << 10
 
 // applyRecordSplits records the first result of split discovery and creates the subtasks' state. Later results add the splits that
@@ -57,7 +57,7 @@ func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *i
 }
 
 // failAtStart fails a job whose source cannot be read. A snapshot that the job claimed is kept, because no checkpoint has replaced
-// it.
+// that snapshot.
 func (m *Machine) failAtStart(index uint64, j jobState, v vertexState, e *holdfastv1.Error, timeMs int64) {
 	m.remember(SubtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
 	if claims(j) && m.Has(feature.RestoreFailures) {
@@ -103,8 +103,9 @@ func restorePositions(j jobState, uid string) []*holdfastv1.Position {
 	return nil
 }
 
-// addSplits appends splits that were discovered while the job runs, so that no existing split changes its subtask. This log entry
-// records their start, and any attempt whose restore point has no position for such a split reads from there.
+// addSplits records splits that were discovered while the job runs. The new splits are appended, so that no existing split moves to
+// another subtask. This log entry also records the start of each new split. An attempt reads from that start if its restore point
+// has no position for the split.
 func (m *Machine) addSplits(index uint64, j jobState, v vertexState, c *internalv1.RecordSplits) *internalv1.CommandResult {
 	var added []*holdfastv1.Split
 	for _, s := range c.Splits {
@@ -141,8 +142,8 @@ func anyFinished(v vertexState) bool {
 	})
 }
 
-// KnownSplits returns the splits whose positions are already known when a source is asked to discover its splits. These are the recorded
-// splits or, before the first answer, those of the snapshot that the job was submitted with.
+// KnownSplits returns the splits whose positions are already known when a source is asked to discover its splits. These are the
+// recorded splits or, before the first answer, the splits of the snapshot that the job was submitted with.
 func (view *View) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -166,15 +167,15 @@ func (view *View) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
 
 // SplitsOf holds what a subtask's stream needs to know about splits in addition to the subtask's Assign message.
 type SplitsOf struct {
-	// First counts the subtask's splits from the first discovery. Added lists its later splits, in order, with their recorded
-	// starts.
+	// First counts the subtask's splits from the first discovery. Added lists the subtask's later splits in order, each with its
+	// recorded start.
 	First int
 	Added []*holdfastv1.Split
 	// Discover is how often this stream looks for new splits, or 0 for never. Only one stream of each source does so.
 	Discover time.Duration
 }
 
-// SplitsOf returns the splits that were added to a subtask after its assignment.
+// SplitsOf returns the splits that were added to a subtask after the subtask was assigned.
 func (view *View) SplitsOf(subtask uint64) (out SplitsOf) {
 	ref, ok := view.bySubtask[subtask]
 	if !ok {
@@ -209,8 +210,8 @@ func sourceOf(j jobState, v vertexState) *holdfastv1.SourceSpec {
 	return nil
 }
 
-// The key groups of a co-partitioned job are the partitions of its source. If a key changes its partition, the job is therefore
-// SUSPENDED with STATE_INCOMPATIBLE. partitioningKey in the error's metadata names one of two causes.
+// The key groups of a co-partitioned job are the partitions of the job's source. If a key moves to another partition, the job is
+// therefore SUSPENDED with STATE_INCOMPATIBLE. partitioningKey in the error's metadata names one of two causes.
 const (
 	partitioningKey = "partitioning"
 	// partitionsAdded means that the source has more partitions than the job started with.
@@ -253,7 +254,7 @@ func (m *Machine) partitioningOf(j jobState) string {
 }
 
 // partitioningAccepted reports whether clients should skip the check for keys in several partitions. That is the case if the user
-// has accepted such keys, or if the cluster version offers no way to accept them.
+// has accepted such keys, or if the cluster version offers no way to accept such keys.
 func (view *View) partitioningAccepted(j jobState) bool {
 	return j.PartitioningAccepted || !view.Has(feature.PartitionChecks)
 }

@@ -113,8 +113,8 @@ func (m *Machine) applyReady(index uint64, c *internalv1.Ready) *internalv1.Comm
 	return res
 }
 
-// applyFinish ends a subtask. The subtask's final state and positions stand in for it in the pending checkpoint and in all later
-// ones.
+// applyFinish ends a subtask. The subtask's final state and positions stand in for the subtask in the pending checkpoint and in all
+// later ones.
 func (m *Machine) applyFinish(index uint64, c *internalv1.Finish) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if ref.Subtask != nil && OnHost(ref.Job) {
@@ -244,8 +244,8 @@ func countRestarts(m *Machine, j jobState, targets []*internalv1.AssignTarget) {
 	}
 }
 
-// applyResumeSubtask moves an attempt to another stream of the same instance; only its token changes. If the stream already holds
-// the attempt, the command only revokes its loss.
+// applyResumeSubtask moves an attempt to another stream of the same instance; only the attempt's token changes. If the stream
+// already holds the attempt, the command only revokes the attempt's loss.
 func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	st := ref.Subtask
@@ -257,8 +257,8 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 		return m.answer(st, fenced(st))
 	}
 	if other, ok := m.bySession[c.SessionId]; ok && other != st.Id || !Resumable(ref) && c.SessionId != st.SessionId {
-		// This attempt cannot move to another stream, because its state is on a host or it has output that no checkpoint contains
-		// yet. Another stream needs an Assign.
+		// This attempt cannot move to another stream, because the attempt has state on a host, or has output that no checkpoint
+		// contains yet. Another stream needs an Assign.
 		return m.answer(st, fenced(st))
 	}
 	if c.SessionId != st.SessionId {
@@ -272,8 +272,8 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 	return m.answer(st, nil)
 }
 
-// applyLose records that the process of an attempt is gone. The attempt stays current until the next Assign, so it may still
-// resume, unless its worker gave it up.
+// applyLose records that the process of an attempt is gone. The attempt stays current until the next Assign, and may still resume
+// unless the worker abandoned the attempt.
 func (m *Machine) applyLose(index uint64, c *internalv1.LoseSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if c.HostSilent && ref.Subtask.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && ref.Subtask.FencingToken == c.FencingToken {
@@ -410,7 +410,7 @@ func (m *Machine) remember(ref SubtaskRef, e *holdfastv1.Error, class holdfastv1
 	}
 }
 
-// `suspends` reports whether a failure suspends the job because no restart can fix it.
+// `suspends` reports whether a failure suspends the job because no restart can fix the failure.
 func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 	switch e.GetReason() {
 	case holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE,

@@ -9,8 +9,9 @@ import (
 )
 
 // When a node stops, attempts that are tied to their streams leave the node at a checkpoint. Such an attempt and its region pause
-// at the barrier, and the entry that completes the checkpoint ends them. The next attempt therefore processes no record twice. This
-// needs cluster version 7. From version 8, subtasks that the driver moves to another node or process leave in the same way.
+// at the barrier, and the entry that completes the checkpoint ends the paused attempts. The next attempt therefore processes no
+// record twice. This needs cluster version 7. From version 8, subtasks that the driver moves to another node or process leave in
+// the same way.
 
 // LeavesAtCheckpoint reports whether a node that is shutting down should keep running a subtask's attempt until the next
 // checkpoint.

@@ -12,8 +12,8 @@ import (
 
 // One record can end every attempt that reads it: the record may make user code fail, kill the process, or take longer than the
 // checkpoint timeout. The machine therefore counts ended attempts by record. If the record is unknown, the next attempts report
-// each record before they process it (docs/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6, the mechanism
-// also covers records from other subtasks, which are identified by the source record that they derive from.
+// each record before processing it (docs/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6, the mechanism also
+// covers records from other subtasks. Each such record is identified by the source record that it derives from.
 const (
 	// silentEnds is the number of attempts that must end without an explanation before the next attempt reports each record that it
 	// processes.
@@ -68,8 +68,8 @@ func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 	return nil
 }
 
-// passOver marks a record as failed for the next attempts of the subtask that reads it. If the record ended attempts downstream of
-// an edge, the record is also marked in all subtasks that may receive records derived from it.
+// passOver marks a record as failed for the next attempts of the subtask that reads the record. If the record ended attempts
+// downstream of an edge, the record is also marked in all subtasks that may receive derived records.
 func passOver(ref SubtaskRef, record *holdfastv1.RecordPlace) {
 	add := func(st subtaskState) {
 		st.FailedRecords = append(st.FailedRecords, record)
@@ -115,8 +115,9 @@ func recordEndsAttempts(ref SubtaskRef, s *internalv1.SuspectedRecord, why *hold
 // ReportsRecords reports whether the next attempt of a subtask must report each record before processing it.
 func ReportsRecords(st subtaskState) bool { return st.EndsWithoutCheckpoint >= silentEnds }
 
-// passRecords forgets the suspect records that a completed checkpoint has passed. It runs before the checkpoint becomes the newest
-// one. A checkpoint with unchanged positions proves nothing, because its barrier may have arrived before the first record.
+// passRecords forgets the suspect records that a completed checkpoint has passed. passRecords runs before the checkpoint becomes
+// the newest one. A checkpoint with unchanged positions proves nothing, because its barrier may have arrived before the first
+// record.
 func passRecords(j jobState, p *holdfastv1.Checkpoint) {
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.EndsWithoutCheckpoint == 0 && len(st.Suspected)+len(st.FailedRecords) == 0 {
@@ -170,7 +171,7 @@ func moved(from []*holdfastv1.Split, to []*holdfastv1.Position) bool {
 	})
 }
 
-// silentlyEnded returns the subtasks that had not acked a checkpoint when it was aborted.
+// silentlyEnded returns the subtasks that had not acked a checkpoint by the time that the checkpoint was aborted.
 func silentlyEnded(j jobState) (refs []SubtaskRef) {
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && !HasAcked(j.Pending, st.Id) {

@@ -11,15 +11,16 @@ import (
 )
 
 // A job can crash its host in a way that no memory budget foresees. The job then moves to the next node, starts from the same
-// checkpoint, and crashes that node too. The log cannot distinguish such a crash from a power cut, but it does show that the job
-// makes no progress between the crashes.
+// checkpoint, and crashes that node too. The log cannot distinguish such a crash from a power cut, but the log does show that the
+// job makes no progress between the crashes.
 const (
-	// fatalHosts is how many hosts a job may lose in a row, within fatalWithinMs, before it is suspended.
+	// fatalHosts is how many hosts a job may lose in a row, within fatalWithinMs, before the job is suspended.
 	fatalHosts    = 3
 	fatalWithinMs = 10 * 60 * 1000
 )
 
-// countLostHost counts the loss of a subtask's host against its job. If it returns an error, that error suspends the job.
+// countLostHost counts the loss of a subtask's host against the subtask's job. If an error is returned, that error suspends the
+// job.
 func (m *Machine) countLostHost(index uint64, ref SubtaskRef, timeMs int64) *holdfastv1.Error {
 	j := ref.Job
 	if !m.Has(feature.LostHostLimit) || !CheckpointsEnabled(j) || !Assignable(j.Status) {
@@ -30,7 +31,7 @@ func (m *Machine) countLostHost(index uint64, ref SubtaskRef, timeMs int64) *hol
 	}
 	lost := j.LostHosts
 	if ref.Subtask.FencingToken < lost.Index {
-		return nil // the subtask was on this node before the last loss, so that loss did not move it here
+		return nil // the subtask was on this node before the last loss, so that loss did not move the subtask here
 	}
 	for len(lost.TimesMs) > 0 && timeMs-lost.TimesMs[0] > fatalWithinMs {
 		lost.Names, lost.TimesMs = lost.Names[1:], lost.TimesMs[1:]

@@ -48,8 +48,8 @@ func (m *Machine) applyLoseHost(index uint64, c *internalv1.LoseHost) *internalv
 	return &internalv1.CommandResult{}
 }
 
-// loseHomes marks the homes that satisfy `match` as lost, fences their subtasks, and suspends their jobs regardless of the jobs'
-// status.
+// loseHomes marks each home that satisfies `match` as lost. It fences the subtask of that home, and suspends the subtask's job
+// regardless of the job's status.
 func (m *Machine) loseHomes(index uint64, timeMs int64, why *holdfastv1.Error, match func(subtaskState) bool) (found bool) {
 	for _, j := range m.jobs {
 		if Ended(j.Status) || !HasHome(j) {
@@ -111,8 +111,8 @@ type Home struct {
 	Lost   bool
 }
 
-// HomeElsewhere returns the client address of another node if that node holds the only state of a waiting subtask that this stream
-// could run. An idle stream of the job should move to that node.
+// HomeElsewhere returns the client address of another node to which an idle stream of the job should move. That node holds the only
+// copy of the state of a waiting subtask that the stream could run.
 func (view *View) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (address string, ok bool) {
 	j := view.byID[jobID]
 	if j == nil || !HasHome(j) || !Assignable(j.Status) {
@@ -130,8 +130,8 @@ func (view *View) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (ad
 	return address, ok
 }
 
-// leadsAway reports whether a client of the node `from` would reach a different node by dialing the client address of `to`. That is
-// not a given, because many agents share the same loopback address.
+// leadsAway reports whether a client of the node `from` would reach a different node by dialing the client address of `to`. The
+// client might not, because many agents share the same loopback address.
 func (view *View) leadsAway(to *internalv1.Node, from string) bool {
 	own := view.NodeRecord(from)
 	return to.NodeId != from && (own == nil || own.ClientAddress != to.ClientAddress)

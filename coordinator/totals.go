@@ -9,11 +9,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Totals are kept in layers, so that a record counts once, however often it is processed. A client counts from the start of its
-// attempt. The subtask's entry in the job record holds the counts at the attempt's restore point. An ack holds the sum of those
-// two. Restore holds the counts of earlier generations.
+// Totals are kept in layers, so that each record counts only once, however often it is processed. A client counts from the start of
+// its attempt. The subtask's entry in the job record holds the counts at the attempt's restore point. An ack holds the sum of the
+// client's counts and the entry's counts. Restore holds the counts of earlier generations.
 
-// Limits on the notices of one subtask: their number, and the lengths of each notice's kind and text.
+// Limits on the notices of one subtask: the number of notices, and the lengths of each notice's kind and text.
 const maxNotices, maxNoticeKind, maxNoticeText = 16, 32, 512
 
 // BoundTotals limits the totals that a client reports to one entry for each operator of the chain, with a bounded number of short notices.
@@ -75,7 +75,7 @@ func addTotals(lists ...[]*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTota
 	return mergeTotals(sum, lists...)
 }
 
-// totalsAt returns the totals of a job at a checkpoint, including the totals of its restore point.
+// totalsAt returns the totals of a job at a checkpoint, including the totals of the job's restore point.
 func totalsAt(j jobState, c *holdfastv1.Checkpoint) []*holdfastv1.OperatorTotals {
 	lists := [][]*holdfastv1.OperatorTotals{j.Restore.GetTotals()}
 	for _, a := range c.GetAcks() {
@@ -98,7 +98,7 @@ func (m *Machine) countRejected(j jobState, uid string, rows uint64) {
 	j.Rejected = addTotals(j.Rejected, []*holdfastv1.OperatorTotals{t})
 }
 
-// withRejected adds a job's rejected rows to its totals. The clients have counted those rows as written.
+// withRejected adds a job's rejected rows to the job's totals. The clients have counted those rows as written.
 func withRejected(j jobState, totals []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	for _, r := range j.Rejected {
 		totals = addTotals(totals, []*holdfastv1.OperatorTotals{r})
@@ -119,8 +119,8 @@ func ofJob(j jobState, totals []*holdfastv1.OperatorTotals) (out []*holdfastv1.O
 	return append(out, slices.DeleteFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.Late+t.Skipped+t.DeadLettered == 0 })...)
 }
 
-// CurrentTotals returns the totals of a job as far as they are known. `reported` returns the counts of a subtask's running attempt.
-// `reported` may be nil.
+// CurrentTotals returns the totals of a job as far as the totals are known. `reported` returns the counts of a subtask's running
+// attempt. `reported` may be nil.
 func CurrentTotals(j jobState, reported func(subtaskState) []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	acked := map[uint64][]*holdfastv1.OperatorTotals{}
 	for _, a := range completedCheckpoint(j).GetAcks() {

@@ -36,8 +36,8 @@ func (v Versions) String() string {
 	return fmt.Sprintf("versions %d to %d", v.Min, v.Max)
 }
 
-// Check returns an error unless a node with this range supports the given cluster version. The error matches ErrClusterVersion. It
-// names both the range and the version, and says what to do.
+// Check returns an error unless a node with this range supports the given cluster version. The error matches ErrClusterVersion. The
+// message names both the range and the version, and says what to do.
 func (v Versions) Check(cluster uint32) error {
 	switch {
 	case cluster > v.Max:
@@ -57,7 +57,7 @@ func (view *View) ClusterVersion() uint32 { return max(view.clusterVersion, Firs
 func (view *View) Has(f feature.Feature) bool { return f.EnabledAt(view.ClusterVersion()) }
 
 // `wording` chooses between two texts for an error that is stored in the state. At cluster version 1, replica comparison includes
-// such texts, so they must stay exactly as that release wrote them. Refusals are not stored, and can be reworded freely.
+// such texts, so the texts must stay exactly as they were in that release. Refusals are not stored, and can be reworded freely.
 func (m *Machine) wording(version1, later string) string {
 	if m.Has(feature.UncomparedTexts) {
 		return later
@@ -88,8 +88,8 @@ func requiredVersion(c *internalv1.Command) uint32 {
 	}
 }
 
-// Admit checks whether a command may enter the log at a cluster version. The leader calls it for the proposals of other nodes, whose build may
-// be newer, because an unknown command in the log would halt nodes.
+// Admit checks whether a command may enter the log at a cluster version. The leader calls Admit for the proposals of other nodes,
+// whose build may be newer, because an unknown command in the log would halt nodes.
 func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 	switch v := requiredVersion(c); {
 	case v == 0:

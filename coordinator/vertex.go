@@ -22,7 +22,7 @@ const (
 	MaxTables    = 1 << 20
 )
 
-// BuildVertices makes the vertices of a normalized specification and their subtasks, without ids.
+// BuildVertices creates the vertices and subtasks for a normalized specification, without assigning ids.
 func BuildVertices(s *holdfastv1.JobSpec, version uint32) []vertexState {
 	vs := makeVertices(s, chainsAt(s.Operators, version))
 	for _, v := range vs {
@@ -89,7 +89,7 @@ func isAckOf(v vertexState, a *holdfastv1.SubtaskAck) bool {
 }
 
 // setKeyGroups gives each subtask its range of key groups (Flink's KeyGroupRangeAssignment). If the key groups are source
-// partitions, there is one key group for each partition, so that the subtasks share them evenly.
+// partitions, there is one key group for each partition, so that the subtasks share the partitions evenly.
 func setKeyGroups(v vertexState) {
 	if v.CoPartitioned && v.SplitsRecorded {
 		v.KeyGroups = 1
@@ -162,8 +162,8 @@ func descriptor(j jobState, id *holdfastv1.StateId) *holdfastv1.StateDescriptor 
 	return nil
 }
 
-// splitsOf returns the splits of one subtask. In a job keyed by partition the splits follow the key groups. Otherwise they are
-// distributed round-robin.
+// splitsOf returns the splits of one subtask. In a job keyed by partition the splits follow the key groups. Otherwise the splits
+// are distributed round-robin.
 func splitsOf(v vertexState, st subtaskState) []*holdfastv1.Split {
 	if v.Parallelism == 1 {
 		return v.Splits

@@ -9,10 +9,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// View gives read-only access to the state of a [Machine]. Readers hold the machine's lock in shared mode, and Apply holds it
+// View gives read-only access to the state of a [Machine]. Readers hold the machine's lock in shared mode, and Apply holds the lock
 // exclusively.
 //
-// The results of a View's methods belong to the caller, and no later Apply changes them. The exceptions are the methods in
+// The results of a View's methods belong to the caller, and no later Apply changes a result. The exceptions are the methods in
 // view_records.go.
 type View struct {
 	keyed KeyedState
@@ -45,7 +45,7 @@ type SubtaskView struct {
 	LastSeq               uint64
 	Refusal               *holdfastv1.Error
 	SessionID, InstanceID string
-	// DirectoryID names the job's directory below its checkpoint directory.
+	// DirectoryID names the job's subdirectory within the checkpoint directory.
 	DirectoryID string
 	// NodeID is the node that hosts the attempt.
 	NodeID             string
@@ -56,7 +56,7 @@ type SubtaskView struct {
 	Pending *PendingView
 	// LatestCompleted is the newest completed checkpoint of the job.
 	LatestCompleted uint64
-	// LastAborted is the newest aborted checkpoint of this attempt, with its reason.
+	// LastAborted is the newest aborted checkpoint of this attempt, with the reason for the abort.
 	LastAborted   uint64
 	AbortedReason *holdfastv1.Error
 	// Backend is the name of the state backend. OnHost is set if the backend keeps the working state on the subtask's host.
@@ -159,7 +159,7 @@ func HasAcked(p *holdfastv1.Checkpoint, subtask uint64) bool {
 	return false
 }
 
-// AssignFrame builds the message that gives a subtask to its stream.
+// AssignFrame builds the message that assigns a subtask to a stream.
 func (view *View) AssignFrame(id uint64) *holdfastv1.Assign {
 	ref, ok := view.bySubtask[id]
 	if !ok {
@@ -202,7 +202,7 @@ func (view *View) JobID(job string) (string, *holdfastv1.Error) {
 	return "", Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+Quote(job)+"; `holdfast list` shows the jobs")
 }
 
-// JobStatusOf returns the status of a job and the reason for it.
+// JobStatusOf returns the status of a job and the reason for that status.
 func (view *View) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *holdfastv1.Error, ok bool) {
 	j := view.byID[id]
 	if j == nil {
@@ -211,7 +211,7 @@ func (view *View) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *h
 	return j.Status, j.Reason, true
 }
 
-// Undiscovered returns the sources of a job whose splits have not been recorded yet, and whether their start offsets must be
+// Undiscovered returns the sources of a job whose splits have not been recorded yet, and whether the splits' start offsets must be
 // resolved.
 func (view *View) Undiscovered(jobID string) (uids []string, resolve bool) {
 	j := view.byID[jobID]
@@ -261,8 +261,8 @@ func noSuchState(j jobState, uid, name string) *holdfastv1.Error {
 		fmt.Sprintf("job %q has no state %s of operator %s; it has: %s", j.Spec.Name, Quote(name), Quote(uid), stateNames(j)))
 }
 
-// OperatorStateOf finds the operator state that a selector names, and its job. It returns nil if the operator has no such state. Operator
-// state can be read only from retained checkpoints.
+// OperatorStateOf finds the operator state that a selector names, and the job that has the state. The descriptor is nil if the
+// operator has no such state. Operator state can be read only from retained checkpoints.
 func (view *View) OperatorStateOf(sel *holdfastv1.StateSelector) (jobID string, d *holdfastv1.OperatorStateDescriptor, e *holdfastv1.Error) {
 	id, e := view.JobID(sel.GetJob())
 	if e != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// Summaries returns one summary for each job, in the order of their creation.
+// Summaries returns one summary for each job, oldest job first.
 func (view *View) Summaries() []*holdfastv1.JobSummary {
 	out := make([]*holdfastv1.JobSummary, 0, len(view.jobs))
 	for _, j := range view.jobs {
@@ -23,7 +23,7 @@ func (view *View) Summaries() []*holdfastv1.JobSummary {
 	return out
 }
 
-// RecordsNamed returns the records of all jobs with the given name, in the order of their creation. They must not be changed.
+// RecordsNamed returns the records of all jobs with the given name, oldest first. The caller must not change the records.
 func (view *View) RecordsNamed(name string) []*internalv1.Job {
 	return slices.DeleteFunc(slices.Clone(view.jobs), func(j jobState) bool { return j.Spec.Name != name })
 }
@@ -37,7 +37,7 @@ func summary(j jobState) *holdfastv1.JobSummary {
 	if k := held(j); k != nil && !Ended(j.Status) && j.Spec.Checkpoint.GetIntervalMs() > 0 {
 		units, _, _ := Backlog(k.Units)
 		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", units, k.Id)
-		if k.Problem != nil && !traits.OfSink(sinkSpec(j, k)).GetInProgram() { // an error from the user's function may quote record data, so it is not shown here
+		if k.Problem != nil && !traits.OfSink(sinkSpec(j, k)).GetInProgram() { // an error from the user's function may quote record data, so the error is not shown here
 			s.CheckpointsHeld += ": " + shownProblem(j, k).Message
 		}
 	}
@@ -81,8 +81,8 @@ func (view *View) Describe(id string) *holdfastv1.JobDescription {
 	return d
 }
 
-// describePositions returns a subtask's positions in the newest completed checkpoint, with the split ends that the reader knew
-// then. Without a checkpoint it returns the start positions.
+// describePositions returns a subtask's positions in the newest completed checkpoint, together with the end of each split as the
+// reader knew it at that checkpoint. Without a checkpoint it returns the start positions.
 func describePositions(j jobState, v vertexState, st subtaskState) []*holdfastv1.Position {
 	if len(st.FinishedPositions) > 0 {
 		return FullPositions(st.FinishedPositions)
@@ -131,7 +131,7 @@ func (view *View) Checkpoints(id string) ([]*holdfastv1.Checkpoint, *holdfastv1.
 	return out, counts(j)
 }
 
-// withoutHandles clones a checkpoint for display, without its handles, which may take megabytes.
+// withoutHandles clones a checkpoint for display. The clone omits the handles, which may take megabytes.
 func withoutHandles(c *holdfastv1.Checkpoint) *holdfastv1.Checkpoint {
 	out := &holdfastv1.Checkpoint{
 		Id: c.Id, Status: c.Status, Trigger: c.Trigger, TriggeredMs: c.TriggeredMs, EndedMs: c.EndedMs, Reason: proto.CloneOf(c.Reason),
@@ -155,8 +155,7 @@ func (view *View) CheckpointSummary(id string) *holdfastv1.CheckpointSummary {
 	return proto.CloneOf(view.byID[id].GetSummary())
 }
 
-// DescribeCheckpoint returns one remembered checkpoint of a job and the subtasks
-// whose acks it lacks.
+// DescribeCheckpoint returns one remembered checkpoint of a job and the subtasks that have not acked the checkpoint.
 func (view *View) DescribeCheckpoint(jobID string, id uint64) (*holdfastv1.DescribeCheckpointResponse, *holdfastv1.Error) {
 	c := view.Checkpoint(jobID, id)
 	if c == nil {
@@ -264,8 +263,8 @@ func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 }
 
 // StandsBy returns the answer for the streams of a replaced version. While the newer version is live, the answer is an error that
-// tells their process to stand by. Once the newer version has ended, the answer is its final status and reason. For a job that was
-// not replaced, StandsBy returns nil and 0.
+// tells the streams' process to stand by. Once the newer version has ended, the answer is that version's final status and reason.
+// For a job that was not replaced, StandsBy returns nil and 0.
 func (view *View) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
 	j := view.byID[jobID]
 	if j == nil || !Ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {
@@ -284,8 +283,8 @@ func (view *View) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1
 	return superseded(by, j), 0, nil
 }
 
-// GenerationOf returns a job's generation among the versions of its program. For a candidate, `replaces` is the generation that
-// runs until the take-over. Otherwise `replaces` is 0.
+// GenerationOf returns a job's generation among the versions of the job's program. For a candidate, `replaces` is the generation
+// that runs until the take-over. Otherwise `replaces` is 0.
 func (view *View) GenerationOf(jobID string) (number, replaces uint32) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -297,7 +296,8 @@ func (view *View) GenerationOf(jobID string) (number, replaces uint32) {
 	return GenerationOf(j), replaces
 }
 
-// SubtaskState is a keyed state of a subtask, with the definition of its operator if the operator is a window or a join.
+// SubtaskState is one keyed state of a subtask. If the operator is a window or a join, SubtaskState includes the operator's
+// definition.
 type SubtaskState struct {
 	ID                uint32
 	OperatorUID, Name string

@@ -16,7 +16,7 @@ type RestorePoint struct {
 	CheckpointID uint64
 	// Handles are the subtask's handles in one of the job's own checkpoints, without operator state and in-flight records.
 	Handles []*holdfastv1.StateHandle
-	// Token identifies the attempt that wrote the handles. A local copy left by that attempt may be used instead of them.
+	// Token identifies the attempt that wrote the handles. A local copy left by that attempt may be used instead of the handles.
 	Token uint64
 	// OperatorState holds the operator state of every subtask of the chain, by index, in one of the job's own checkpoints. An
 	// element is nil for a subtask without operator state.
@@ -97,10 +97,10 @@ func (view *View) SpaceOf(subtask uint64) (Space, bool) {
 	return spaceOf(ref.Job, ref.Vertex, ref.Subtask), true
 }
 
-// Deletion lists the files of a job that are to be deleted. The node that deletes them reports the deletion with FilesDeleted.
+// Deletion lists the files of a job that are to be deleted. The node that deletes the files reports the deletion with FilesDeleted.
 type Deletion struct {
 	JobID string
-	// Directory is the checkpoint directory of the job's specification; DirectoryID names the job's directory below it.
+	// Directory is the checkpoint directory of the job's specification; DirectoryID names the job's subdirectory within Directory.
 	Directory, DirectoryID string
 	// Files are relative to the job's directory. A name that ends with a slash stands for a directory and all its contents.
 	Files []string
@@ -108,7 +108,7 @@ type Deletion struct {
 	All bool
 	// Restored is the directory of a snapshot that the job claimed, or "" if there is none.
 	Restored string
-	// RestoredSHA256 is the hash of the manifest that the snapshot had when the job claimed it.
+	// RestoredSHA256 is the hash of the snapshot's manifest at the time when the job claimed the snapshot.
 	RestoredSHA256 []byte
 }
 
@@ -159,8 +159,8 @@ func WrittenFiles(c *holdfastv1.Checkpoint) (files []string) {
 type Export struct {
 	JobID        string
 	CheckpointID uint64
-	// Savepoint is set if the checkpoint is written to a new directory below SavepointDirectory. Otherwise its _metadata, and any
-	// state of the memory backend, go into the checkpoint's own directory.
+	// Savepoint is set if the checkpoint is written to a new directory below SavepointDirectory. Otherwise the _metadata file, and
+	// any state of the memory backend, go into the checkpoint's own directory.
 	Savepoint          bool
 	SavepointDirectory string
 	// Backend and Directory are the job's state backend and checkpoint directory.
@@ -190,8 +190,8 @@ func (view *View) Exports() []Export {
 	return out
 }
 
-// SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if it failed. `known` is false until the log has
-// an outcome, and again once the outcome is forgotten. `earlier` lists previous savepoints of the same checkpoint.
+// SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if the savepoint failed. `known` is false until
+// the log has an outcome, and again once the outcome is forgotten. `earlier` lists previous savepoints of the same checkpoint.
 func (view *View) SavepointOutcome(jobID string, checkpoint uint64) (path string, earlier []string, known bool) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -204,19 +204,19 @@ func (view *View) SavepointOutcome(jobID string, checkpoint uint64) (path string
 // Snapshot is a completed checkpoint together with everything that is needed to write its metadata.
 type Snapshot struct {
 	JobID, JobName string
-	// DirectoryID names the job's directory below its checkpoint directory.
+	// DirectoryID names the job's subdirectory within the checkpoint directory.
 	DirectoryID string
 	Spec        *holdfastv1.JobSpec
 	// Checkpoint includes the state handles. They are shared with the machine and must not be changed.
 	Checkpoint *holdfastv1.Checkpoint
 	Vertices   []SnapshotVertex
 	// Sinks lists the sinks for the manifest, each with its unpublished output up to the checkpoint. Files of units are relative to
-	// the job's directory, except that those of taken-over sinks are URLs. The sinks are shared with the machine and must not be
-	// changed.
+	// the job's directory, except that the files of taken-over sinks are URLs. The sinks are shared with the machine and must not
+	// be changed.
 	Sinks []*holdfastv1.SinkSnapshot
 	// Moved is set if a source was moved by a seek, possibly after the metadata had been written.
 	Moved bool
-	// Totals, ClosedWindows and Readings hold the values at the checkpoint, including those that the job inherited.
+	// Totals, ClosedWindows and Readings hold the values at the checkpoint, including the values that the job inherited.
 	Totals        []*holdfastv1.OperatorTotals
 	ClosedWindows []*holdfastv1.ClosedWindows
 	Readings      []*holdfastv1.Reading
@@ -224,7 +224,7 @@ type Snapshot struct {
 
 // SnapshotVertex is a chain of operators in a Snapshot.
 type SnapshotVertex struct {
-	// OperatorUID is the first operator of the chain. Chain lists all of its operators, starting with OperatorUID.
+	// OperatorUID is the first operator of the chain. Chain lists all operators of the chain, starting with OperatorUID.
 	OperatorUID            string
 	Chain                  []string
 	Parallelism, KeyGroups uint32
@@ -267,7 +267,7 @@ func snapshotOf(j jobState, c *holdfastv1.Checkpoint) *Snapshot {
 	return out
 }
 
-// withHandles clones a checkpoint but shares its handles.
+// withHandles clones a checkpoint. The clone shares its handles with the original.
 func withHandles(c *holdfastv1.Checkpoint) *holdfastv1.Checkpoint {
 	out := withoutHandles(c)
 	for i, a := range c.Acks {

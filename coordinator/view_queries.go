@@ -23,8 +23,8 @@ type StateSource struct {
 
 // QueriedState describes the keyed state that a query reads. The fields are shared with the machine and must not be changed.
 type QueriedState struct {
-	// Declared is the job's descriptor. It differs from the descriptor of the StateSource while a new version has no checkpoint of
-	// its own.
+	// Declared is the job's descriptor. Declared differs from the descriptor of the StateSource while a new version has no
+	// checkpoint of its own.
 	Declared *holdfastv1.StateDescriptor
 	// Operator is the operator that owns the state.
 	Operator *holdfastv1.Operator

@@ -2,8 +2,8 @@ package coordinator
 
 import internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 
-// The methods in this file return the machine's own records instead of copies, because the driver reads all of
-// them at every step. Callers must not change a record, and must not keep it after they release the lock.
+// The methods in this file return the machine's own records instead of copies, because the driver reads all records at every step.
+// Callers must not change a record, and must not keep a record after releasing the lock.
 
 // JobRecords returns all jobs in the order of their creation.
 func (view *View) JobRecords() []*internalv1.Job { return view.jobs }

@@ -4,9 +4,9 @@ import (
 	"fmt"
 )
 
-// Batch validates a batch of changes before a backend applies it. After that check, the batch can fail only because of a size
-// limit. The size of a list or map is checked only when an op is applied to it (StateConfig.Combine, ValueTooLargeError). Reuse a
-// Batch to avoid allocations. The zero Batch is ready to use, by one goroutine at a time.
+// Batch validates a batch of changes before a backend applies the changes. After that check, the batch can fail only because of a
+// size limit. The size of a list or map is checked only when an op is applied to that list or map (StateConfig.Combine,
+// ValueTooLargeError). Reuse a Batch to avoid allocations. The zero Batch is ready to use, by one goroutine at a time.
 type Batch struct {
 	hashes []uint64 // the hash of every key, over all sections
 	states []int    // for each section, the index in SpaceConfig.States
@@ -49,7 +49,7 @@ func (b *Batch) checkAll(cfg *SpaceConfig, sections []Section, stored bool) erro
 	return nil
 }
 
-// zeroed returns n zeros, in the memory of s if they fit.
+// zeroed returns n zeros, reusing the memory of s if s is large enough.
 func zeroed(s []int64, n int) []int64 {
 	if cap(s) < n {
 		return make([]int64, n)
@@ -67,7 +67,7 @@ func (b *Batch) Hashes() []uint64 { return b.hashes }
 func (b *Batch) StateOf(section int) int { return b.states[section] }
 
 // GroupOf returns the key group that the given section names, relative to cfg.Start. It returns -1 if each key's hash determines
-// its group (SpaceConfig.GroupOf).
+// that key's group (SpaceConfig.GroupOf).
 func (b *Batch) GroupOf(section int) int { return b.groups[section] }
 
 // Bound returns an upper bound on the number of bytes that the batch can add to the state with the given index. It returns 0 if the
@@ -77,8 +77,8 @@ func (b *Batch) Bound(state int) int64 { return b.bound[state] }
 // Grown returns the most bytes that the batch can add to a single value of the state with the given index.
 func (b *Batch) Grown(state int) int64 { return b.grown[state] }
 
-// check validates a section against the configuration, looks up its state, appends the hashes of its keys, and adds up how much it
-// may grow the state. A section that passes can later fail only because of a size limit.
+// check validates a section against the configuration. It also looks up the section's state, appends the hashes of the section's
+// keys, and adds up how much the section may grow the state. A section that passes can later fail only because of a size limit.
 func (b *Batch) check(cfg *SpaceConfig, n int, sec *Section) error {
 	if len(sec.KeyLengths) != len(sec.Ops) || len(sec.ValueLengths) != len(sec.Ops) {
 		return wrapf(ErrMalformed, "section %d has %d ops, %d key lengths and %d value lengths, but the numbers must be equal",
@@ -145,7 +145,7 @@ func (b *Batch) checkOp(st *StateConfig, op Op, value []byte) (size int, err err
 	return st.checkOperand(op, value)
 }
 
-// hashKeys appends the hash of every key and checks that the subtask owns it.
+// hashKeys appends the hash of every key and checks that the subtask owns each key.
 func (b *Batch) hashKeys(cfg *SpaceConfig, named int, sec *Section) error {
 	keys := sec.Keys
 	for _, size := range sec.KeyLengths {

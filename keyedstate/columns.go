@@ -21,15 +21,15 @@ type Values struct {
 	Found        []byte   // 1 found, 0 absent (absent is not empty)
 	ValueLengths []uint32 // bytes; 0 for absent
 	Values       []byte
-	// MaxBytes, if positive, limits len(Values). Get stops before a value that would exceed it, unless that is the first value of
-	// the call. The caller then sees fewer rows than keys, and asks for the rest.
+	// MaxBytes, if positive, limits len(Values). Get stops before a value that would exceed the limit, except for the first value
+	// of the call. The caller then sees fewer rows than keys, and asks for the rest.
 	MaxBytes int
-	// NowMs, if not 0, is the time against which TTLs are checked, in ms since 1970. Expired entries are left out, unless their
-	// state has ReturnExpired.
+	// NowMs, if not 0, is the time against which TTLs are checked, in ms since 1970. Expired entries are left out, unless
+	// ReturnExpired is set for the state.
 	NowMs int64
 }
 
-// Reset empties the columns and keeps their memory, MaxBytes and NowMs.
+// Reset empties the columns. It keeps the allocated memory, MaxBytes and NowMs.
 func (v *Values) Reset() {
 	v.Found, v.ValueLengths, v.Values = v.Found[:0], v.ValueLengths[:0], v.Values[:0]
 }
@@ -46,14 +46,14 @@ type Page struct {
 // Cursor is a position in a Scan. The zero Cursor is the start.
 type Cursor struct {
 	KeyGroup uint32
-	// If AfterKey is set, the cursor is right after Key in KeyGroup. Otherwise it is at the first key of KeyGroup, and Key is
-	// ignored.
+	// If AfterKey is set, the cursor is right after Key in KeyGroup. Otherwise the cursor is at the first key of KeyGroup, and Key
+	// is ignored.
 	AfterKey bool
 	Key      []byte
 }
 
-// Add appends a row unless it would exceed MaxBytes, and reports whether there was room. `from` is the length of v.Values when the
-// call of Get began.
+// Add appends a row unless the row would exceed MaxBytes, and reports whether there was room. `from` is the length of v.Values when
+// the call of Get began.
 func (v *Values) Add(value []byte, found bool, from int) bool {
 	if v.MaxBytes > 0 && len(v.Values) > from && len(v.Values)+len(value) > v.MaxBytes {
 		return false
@@ -69,7 +69,8 @@ func (v *Values) Add(value []byte, found bool, from int) bool {
 	return true
 }
 
-// Add appends an entry unless the page would exceed maxBytes, and reports whether it did. The first entry is always accepted.
+// Add appends an entry unless the page would exceed maxBytes, and reports whether the entry was added. The first entry is always
+// accepted.
 func (p *Page) Add(group uint32, key, value []byte, maxBytes int) bool {
 	if len(p.KeyLengths) > 0 && len(p.Keys)+len(p.Values)+len(key)+len(value) > maxBytes {
 		return false

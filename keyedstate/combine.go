@@ -6,9 +6,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// Every backend combines a stored value, an op and its operand into a new stored value. All of them use the same functions, so a
-// key has the same value wherever it is kept. The functions live in internal/statevalue, because the client's working copy uses
-// them too. This file wraps them for backends, with the errors of this package.
+// Every backend combines a stored value, an op and the op's operand into a new stored value. All backends use the same functions,
+// so a key has the same value wherever it is kept. The functions live in internal/statevalue, because the client's working copy
+// needs them too. This file wraps the functions for backends, with the errors of this package.
 //
 // A stored value has the form that Get returns. With a TTL, a timestamp precedes the value, or each element of a list or entry of a
 // map (docs/protocol.md, 5.10). An empty list or map is not stored; its key is absent.
@@ -70,7 +70,8 @@ func (c *StateConfig) AnyExpired(stored []byte, nowMs int64) bool {
 	return c.rules().AnyExpired(stored, nowMs)
 }
 
-// Visible is like Live, but returns what a reader sees. With ReturnExpired, that includes expired data until it is cleaned up.
+// Visible is like Live, but returns what a reader sees. With ReturnExpired, that includes expired data that has not been cleaned up
+// yet.
 func (c *StateConfig) Visible(dst, stored []byte, nowMs int64) (value []byte, found bool) {
 	if c.ReturnExpired {
 		return stored, true
@@ -78,7 +79,8 @@ func (c *StateConfig) Visible(dst, stored []byte, nowMs int64) (value []byte, fo
 	return c.Live(dst, stored, nowMs)
 }
 
-// Plain reports whether a state holds single values without a TTL, so that its ops need not decode lists, maps or timestamps.
+// Plain reports whether a state holds single values without a TTL, so that ops on the state need not decode lists, maps or
+// timestamps.
 func (c *StateConfig) Plain() bool { return c.Kind == KindValue && c.TTLMs == 0 }
 
 // Grows reports whether the length of a value after op depends on the value's previous length.

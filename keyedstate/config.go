@@ -23,7 +23,7 @@ type StateConfig struct {
 	Type Type
 	// TTLMs is how long an entry lives after its last update, in ms. 0 means forever.
 	TTLMs int64
-	// If ReturnExpired is set, Get returns expired entries until they are removed (ReturnExpiredIfNotCleanedUp).
+	// If ReturnExpired is set, Get returns expired entries that have not been removed yet (ReturnExpiredIfNotCleanedUp).
 	ReturnExpired bool
 	// MaxBytes bounds the keys and values of this state within this subtask, in bytes; 0 means no limit. It does not count frozen
 	// versions.

@@ -9,7 +9,7 @@ import (
 
 // A list or map that has outgrown one value is split into rows, which are separate keys of the same state. The key of each row
 // begins with the key of the list or map, so the rows are adjacent in a scan and in the same key group. Package byentry works with
-// them. The key of a row has this permanent format:
+// these rows. The key of a row has this permanent format:
 //
 //	entryMagic | length of the key, uint16 big endian | the key | kind of row | which row
 //
@@ -24,7 +24,7 @@ const (
 	// RowEntry marks a row that holds map entries or list elements.
 	RowEntry byte = 1
 
-	// MaxRowSuffix is the most bytes that the key of a row adds to the key of its list or map.
+	// MaxRowSuffix is the most bytes that the key of a row adds to the key of the row's list or map.
 	MaxRowSuffix = 1 << 10
 )
 
@@ -66,8 +66,9 @@ func HasRowPrefix(row, prefix []byte) bool {
 	return bytes.HasPrefix(row, prefix) && len(row) > len(prefix)
 }
 
-// hashKey returns the hash of a key. The high half determines its key group, and the low half its slot in a table. For a row, the
-// high half comes from the key of its list or map. For a timer, it comes from the key that the timer is set for.
+// hashKey returns the hash of a key. The high half of the hash determines the key group, and the low half determines the slot in a
+// table. For a row, the high half comes from the key of the row's list or map. For a timer, the high half comes from the key that
+// the timer is set for.
 func hashKey(key []byte) uint64 {
 	hash := xxhash.Sum64(key)
 	if len(key) > entryKeyAt && key[0] == entryMagic[0] {

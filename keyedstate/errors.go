@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// These are the sentinel errors. Match them with errors.Is; the error text gives the details. All of them mean "not applied". They
-// depend only on the stored state and the input, so every replica returns the same error.
+// These are the sentinel errors. Match them with errors.Is; the error text gives the details. Each of these errors means "not
+// applied". The errors depend only on the stored state and the input, so every replica returns the same error.
 var (
 	// ErrUnknownState means that the space has no state with that id.
 	ErrUnknownState = errors.New("keyed: unknown state")
@@ -28,10 +28,11 @@ var (
 	ErrTableFull = errors.New("keyed: key group full")
 )
 
-// StateTooLargeError says which state a refused flush would have made too large. errors.Is(err, ErrStateTooLarge) holds for it.
+// StateTooLargeError says which state a refused flush would have made too large. errors.Is(err, ErrStateTooLarge) is true for this
+// error.
 type StateTooLargeError struct {
 	StateID uint32
-	Bytes   int64 // keys + values after the flush, had it been applied
+	Bytes   int64 // the size of keys + values if the flush had been applied
 	Limit   int64 // StateConfig.MaxBytes
 }
 
@@ -44,11 +45,11 @@ func (e *StateTooLargeError) Error() string {
 func (e *StateTooLargeError) Unwrap() error { return ErrStateTooLarge }
 
 // ValueTooLargeError says which list, map or value with a TTL a refused flush would have made too large. errors.Is(err,
-// ErrValueTooLarge) holds for it.
+// ErrValueTooLarge) is true for this error.
 type ValueTooLargeError struct {
 	StateID  uint32
 	KeyBytes int // length of the key
-	// Key is the key in readable form, or "" if it is unknown.
+	// Key is the key in readable form, or "" if the key is unknown.
 	Key   string
 	Bytes int // the size that the value would have had
 	Limit int // SpaceConfig.MaxValueBytes

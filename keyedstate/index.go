@@ -1,7 +1,8 @@
 package keyedstate
 
-// Index is the slot array of a hash table with linear probing, which backends may use for their own tables. A free slot is 0. A used one has
-// the low 32 bits of the key's hash in its upper half, and a non-zero reference to the entry in its lower half. The length is a power of two.
+// Index is the slot array of a hash table with linear probing, which backends may use for their own tables. A free slot is 0. In a
+// used slot, the upper half holds the low 32 bits of the key's hash, and the lower half holds a non-zero reference to the entry.
+// The array's length is a power of two.
 type Index []uint64
 
 // MinIndex is the least length of an Index.

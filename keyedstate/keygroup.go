@@ -3,9 +3,9 @@ package keyedstate
 // ByHash is passed in place of a key group to let the key's hash decide.
 const ByHash int64 = -1
 
-// KeyGroup returns the key group of a key among numGroups: the high 32 bits of xxhash64(key), seed 0, scaled by multiply-shift. It
-// is a permanent format: snapshots, checkpoints and rescaling depend on it. A row of a list or map has the key group of its list or
-// map (SplitRow), and a timer has the key group of its key (SplitTimer).
+// KeyGroup returns the key group of a key among numGroups: the high 32 bits of xxhash64(key), seed 0, scaled by multiply-shift.
+// This formula must never change, because snapshots, checkpoints and rescaling depend on it. A row of a list or map has the key
+// group of its list or map (SplitRow), and a timer has the key group of the key that the timer is set for (SplitTimer).
 func KeyGroup(key []byte, numGroups uint32) uint32 {
 	return groupOf(hashKey(key), numGroups)
 }
@@ -39,7 +39,8 @@ func (c *SpaceConfig) OwnGroup(hash uint64) (int, error) {
 	return int(g - c.Start), nil
 }
 
-// namedGroup returns the directory index of the key group that a section names, or -1 if each key's hash determines its group.
+// namedGroup returns the directory index of the key group that a section names, or -1 if each key's hash determines that key's
+// group.
 func (c *SpaceConfig) namedGroup(keyGroup int64) (int, error) {
 	switch {
 	case !c.CoPartitioned && keyGroup == ByHash:
@@ -53,7 +54,7 @@ func (c *SpaceConfig) namedGroup(keyGroup int64) (int, error) {
 }
 
 // CheckKeys validates the key column and the key group of a read. It returns the key group relative to Start, or -1 if each key's
-// hash determines its group. Errors: ErrMalformed, ErrKeyTooLarge.
+// hash determines that key's group. Errors: ErrMalformed, ErrKeyTooLarge.
 func (c *SpaceConfig) CheckKeys(keyGroup int64, lengths []uint32, keys []byte) (group int, err error) {
 	if group, err = c.namedGroup(keyGroup); err != nil {
 		return 0, err
@@ -61,7 +62,8 @@ func (c *SpaceConfig) CheckKeys(keyGroup int64, lengths []uint32, keys []byte) (
 	return group, c.checkKeys(lengths, keys)
 }
 
-// KeyFits reports whether a key is within the size limit. Keys of rows and timers may exceed it by their own overhead.
+// KeyFits reports whether a key is within the size limit. Keys of rows and timers may exceed the limit by the overhead of their
+// encoding.
 func (c *SpaceConfig) KeyFits(key []byte) bool {
 	return len(key) <= int(c.MaxKeyBytes) || c.rowFits(key)
 }

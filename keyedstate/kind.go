@@ -2,7 +2,8 @@ package keyedstate
 
 import "github.com/holdfast-io/holdfast/internal/statevalue"
 
-// Kind is a state's kind, as far as it matters to the operations. Reducing and aggregating states are KindValue here.
+// Kind is a state's kind, with only the distinctions that matter to the operations. Reducing and aggregating states are KindValue
+// here.
 type Kind = statevalue.Kind
 
 // These are the kinds of state. docs/protocol.md, 5.9, describes the encoding of lists and maps.
@@ -12,7 +13,7 @@ const (
 	KindMap   = statevalue.Map
 )
 
-// Type is a state's declared type, as far as it matters to the operations.
+// Type is a state's declared type, with only the distinctions that matter to the operations.
 type Type = statevalue.Type
 
 // The types. Values of TypeInt64 and TypeFloat64 states are 8 bytes.

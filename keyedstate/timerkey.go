@@ -15,7 +15,7 @@ import (
 // Timers therefore sort by time in byte order. A timer has the key group of the key that it contains.
 const (
 	timerMagic = "\xff\xfeHFT\xcb\x2e\x91"
-	// TimerTimeEnd is the offset in a timer's key at which its time ends.
+	// TimerTimeEnd is the offset in a timer's key at which the time field ends.
 	TimerTimeEnd = len(timerMagic) + 8
 	timerKeyAt   = TimerTimeEnd + 2
 )
@@ -25,7 +25,7 @@ var timerMagicWord = binary.LittleEndian.Uint64([]byte(timerMagic))
 // Timer is the decoded key of a timer.
 type Timer struct {
 	TimeMs int64 // since 1970
-	// Key is the key for which the timer is set, as it is encoded in the other states.
+	// Key is the key for which the timer is set, in the same encoding as in the other states.
 	Key []byte
 	// Name tells timers of one key and time apart.
 	Name []byte

@@ -1,13 +1,13 @@
 package keyedstate
 
 // Undo records the values that one batch overwrote, so that a batch that turns out too large can be rolled back. Backends may use
-// it for their own tables. It is cheaper than switching back to the old tables, which would require copying every table that the
-// batch touches.
+// Undo for their own tables. Undoing is cheaper than switching back to the old tables, which would require copying every table that
+// the batch touches.
 type Undo struct {
 	records []undoRecord
 	old     []byte // the previous values, concatenated
-	// `newest` maps a key, by state and hash, to its newest record. It is kept only for lists and maps, so that many ops on a large
-	// one copy it only once.
+	// `newest` maps a key, by state and hash, to its newest record. Only lists and maps are tracked, so that a large list or map is
+	// copied only once, even if many ops change it.
 	newest map[undoKey]int
 }
 
@@ -16,7 +16,7 @@ type undoKey struct {
 	hash  uint64
 }
 
-// undoRecord holds a key and the value that it had before one op.
+// undoRecord holds a key and the value that the key had before one op.
 type undoRecord struct {
 	state, group int
 	hash         uint64
@@ -38,7 +38,7 @@ func (u *Undo) Reset() {
 	u.records, u.old = u.records[:0], u.old[:0]
 }
 
-// Has reports whether a key already has a record. If not, the caller must record it next. The parameters `state` and `group` are
+// Has reports whether a key already has a record. If not, the caller must call Record next. The parameters `state` and `group` are
 // passed on to Rollback.
 func (u *Undo) Has(state, group int, hash uint64, key []byte) bool {
 	k := undoKey{state, hash}
@@ -52,7 +52,7 @@ func (u *Undo) Has(state, group int, hash uint64, key []byte) bool {
 	return false
 }
 
-// Record saves the value that a key has before an op changes it. `key` is borrowed until Reset, and `value` is copied.
+// Record saves the value that a key has before an op changes that value. `key` is borrowed until Reset, and `value` is copied.
 func (u *Undo) Record(state, group int, hash uint64, key, value []byte, existed bool) {
 	from := len(u.old)
 	u.old = append(u.old, value...)

@@ -11,9 +11,9 @@ import (
 // ackClock records, for each peer, the send time of the newest message that the peer accepted from this node as the leader of a
 // term.
 //
-// Raft's own VerifyLeader counts any answer that arrives after the check starts, even if it was sent earlier. A leader that was
-// paused finds such answers in its socket buffers, and would believe that it still leads. ackClock avoids this mistake by using the
-// time at which each answered message was sent.
+// Raft's own VerifyLeader counts any answer that arrives after the check starts, even if the answer was sent earlier. A leader that
+// was paused finds such answers in its socket buffers, and would believe that it still leads. ackClock avoids this mistake by using
+// the time at which each answered message was sent.
 type ackClock struct {
 	mu      sync.Mutex
 	acks    map[raft.ServerID]ack

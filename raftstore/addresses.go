@@ -30,8 +30,8 @@ func (*peerAddr) Network() string { return "tcp" }
 // String implements net.Addr.
 func (a *peerAddr) String() string { return *a.text.Load() }
 
-// addressBook holds alternative addresses of nodes, by node id, besides those in Raft's configuration. They are only hints for
-// dialing, and the handshake verifies them.
+// addressBook holds alternative addresses of nodes, by node id, in addition to the addresses in Raft's configuration. The
+// alternative addresses are only hints for dialing, and the handshake verifies which node answers.
 type addressBook struct {
 	mu sync.Mutex
 	// `met` holds, for each node, the address at which that node has answered. `said` holds the address that each node advertises.
@@ -108,7 +108,7 @@ func (b *addressBook) hints(id, configured string) []string {
 	return out
 }
 
-// `order` returns the addresses at which to dial a node, starting with the one at which it last answered.
+// `order` returns the addresses at which to dial a node, starting with the address at which the node last answered.
 func (b *addressBook) order(id, configured string) []string {
 	hints := b.hints(id, configured)
 	b.mu.Lock()
@@ -128,8 +128,8 @@ func (b *addressBook) silent(id, address string) {
 	}
 }
 
-// dialMember dials a member of Raft's configuration at each of its known addresses. Each address gets a share of the time, so that
-// one that drops packets cannot use it all.
+// dialMember dials a member of Raft's configuration at each of the member's known addresses. Each address gets a share of the time,
+// so that an address that drops packets cannot use up the whole time.
 func (p *peerPort) dialMember(ctx context.Context, kind connKind, id, configured string) (net.Conn, answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
@@ -149,8 +149,8 @@ func (p *peerPort) dialMember(ctx context.Context, kind connKind, id, configured
 	return nil, answer{}, errors.Join(errs...)
 }
 
-// chooseAddress makes this node advertise its listening address if its address in InitialCluster no longer reaches it.
-// InitialCluster dates from the first start, and the node may have moved since.
+// chooseAddress makes this node advertise its listening address if the node can no longer be reached at the address in
+// InitialCluster. InitialCluster dates from the first start, and the node may have moved since.
 func (n *Node) chooseAddress(ctx context.Context) {
 	bound, ok := n.port.ln.Addr().(*net.TCPAddr)
 	listed := n.cfg.listedAddress()
@@ -261,7 +261,7 @@ func isLoopback(address string) bool {
 	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }
 
-// checkListed refuses an initial member whose advertised address differs from its address in InitialCluster.
+// checkListed refuses an initial member whose advertised address differs from the member's address in InitialCluster.
 func (n *Node) checkListed() error {
 	if listed := n.cfg.listedAddress(); listed != "" && listed != n.Address() {
 		return fmt.Errorf("raftstore: invalid configuration: PeerAdvertise %s is not the address of %s in InitialCluster, %s", n.Address(), n.cfg.NodeName, listed)

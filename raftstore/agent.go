@@ -8,14 +8,14 @@ import (
 )
 
 // An agent is a non-voting member that may join and leave freely. It does not count towards majorities, and the cluster does not
-// depend on its data directory.
+// depend on an agent's data directory.
 
 // agentList is what an agent sends in place of the list of initial members.
 const agentList = "agent"
 
 // agentPatience is how long an agent waits before it considers the leader gone, and agentBeat is the interval between two
-// heartbeats to an agent. Both are measured in heartbeat timeouts. They are long because agents never stand for election, and
-// frequent heartbeats to hundreds of agents would be their main cost.
+// heartbeats to an agent. Both are measured in heartbeat timeouts. Both can be long because agents never stand for election. With
+// hundreds of agents, frequent heartbeats would be the main cost of having agents.
 const agentPatience, agentBeat = 10, 2
 
 // checkRole refuses to start an agent on a voter's data directory, or a voter on an agent's.
@@ -59,9 +59,9 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	return conn, err
 }
 
-// AddAgent adds an agent to the cluster as a non-voter. If a member with the same name or address no longer answers, it is removed
-// first, because an agent may start with an empty data directory each time. The parameter `names` maps the ids of members to their
-// registered names. AddAgent must be called on the leader.
+// AddAgent adds an agent to the cluster as a non-voter. If a member with the same name or address no longer answers, that member is
+// removed first, because an agent may start with an empty data directory each time. The parameter `names` maps the ids of members
+// to their registered names. AddAgent must be called on the leader.
 //
 // # Errors
 //

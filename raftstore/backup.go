@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// OpenSnapshot takes a snapshot of what this node has applied and opens it for reading. The bytes are in the format that
-// snapshot.go defines, with all its checksums; [InspectSnapshot] and [Refound] read them. It needs no leader.
+// OpenSnapshot takes a snapshot of what this node has applied and opens the snapshot for reading. The bytes are in the format that
+// snapshot.go defines, including all checksums. [InspectSnapshot] and [Refound] read that format. OpenSnapshot needs no leader.
 func (n *Node) OpenSnapshot(ctx context.Context) (file io.ReadCloser, size int64, err error) {
 	var taken raft.SnapshotFuture
 	err = n.await(ctx, "snapshot", func() raft.Future {

@@ -10,10 +10,10 @@ import (
 	"os"
 )
 
-// boltFile reads a bbolt database without mapping it into memory, to validate it before bbolt opens it. bbolt trusts the file: if
-// it is truncated or its pages point nowhere, bbolt dies with a signal, or panics in its own goroutine where nobody can recover.
-// boltFile therefore walks all pages first. It also looks for the faults that make bbolt's own check panic when the file is opened.
-// Such a panic unmaps the file while bbolt's goroutine is still reading it.
+// boltFile validates a bbolt database before bbolt opens it, by walking all pages without mapping the file into memory. The check
+// is needed because bbolt trusts the file. If the file is truncated or its pages point nowhere, bbolt dies with a signal, or panics
+// in a goroutine where nobody can recover. boltFile also looks for the faults that make bbolt's own check panic when the file is
+// opened. Such a panic unmaps the file while bbolt's goroutine is still reading from the mapping.
 //
 // The layout is that of bbolt's file format 2, in the byte order of the machine:
 //
@@ -46,7 +46,8 @@ const (
 
 var errBoltFile = errors.New("the file is not a complete database")
 
-// checkBoltFile walks every page that the database at path uses. A missing or empty file passes, because bbolt will create it.
+// checkBoltFile walks every page that the database at path uses. A missing or empty file passes, because bbolt will create the
+// database.
 func checkBoltFile(path string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -72,7 +73,7 @@ func checkBoltFile(path string) error {
 	return err
 }
 
-// `meta` finds the newer of the intact meta pages, and returns its root.
+// `meta` finds the newer of the intact meta pages, and returns the root page that this meta page names.
 func (b *boltFile) meta() (root uint64, err error) {
 	newest, found := uint64(0), false
 	for _, at := range b.metaPlaces() {
@@ -163,7 +164,7 @@ func (b *boltFile) page(id uint64, depth int) (boltPage, error) {
 
 func (p *boltPage) bad() error { return fmt.Errorf("%w: page %d is damaged", errBoltFile, p.id) }
 
-// `key` returns the key of an element, given its size and its offset in the page.
+// `key` returns the key of an element, given the key's size and offset in the page.
 func (b *boltFile) key(p *boltPage, place, size int64) ([]byte, error) {
 	if p.whole != nil {
 		return p.whole[place : place+size], nil
@@ -171,8 +172,8 @@ func (b *boltFile) key(p *boltPage, place, size int64) ([]byte, error) {
 	return b.read(p.at+place, size)
 }
 
-// walk checks a page and everything below it. Keys must ascend, and lie within the range that the parent pages give. It returns the
-// last key, or nil if there is none.
+// walk checks a page and everything below it. Keys must ascend, and lie within the range that the parent pages give. walk returns
+// the last key, or nil if there is none.
 func (b *boltFile) walk(id uint64, depth int, in keyRange) (last []byte, err error) {
 	p, err := b.page(id, depth)
 	if err != nil {

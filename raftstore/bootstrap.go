@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pollHello is how often a node polls the other nodes while it waits for them.
+// pollHello is how often a node polls the other nodes while waiting for them to answer.
 const pollHello = 50 * time.Millisecond
 
 // firstTell is how long a node waits before it first logs which members are missing. tellMissing is the interval at which it
@@ -32,7 +32,7 @@ func canonicalList(members []InitialMember) string {
 	return strings.Join(parts, ",")
 }
 
-// clusterIDOf derives a cluster's id from the node ids of its initial members, so that all of them compute the same id without a
+// clusterIDOf derives a cluster's id from the node ids of the initial members, so that all members compute the same id without a
 // leader.
 func clusterIDOf(members []initialRecord) string {
 	ids := make([]string, 0, len(members))
@@ -44,8 +44,8 @@ func clusterIDOf(members []initialRecord) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// `formation` discovers the node ids of the initial members. Every node does this independently. They all get the same result,
-// because each id is stored on disk before it is sent to anyone.
+// `formation` discovers the node ids of the initial members. Every node does this independently. All nodes get the same result,
+// because each id is stored on disk before being sent to anyone.
 type formation struct {
 	members []InitialMember
 	self    *identity
@@ -56,8 +56,8 @@ type formation struct {
 	logger  *slog.Logger
 }
 
-// `run` returns the initial members, sorted by id. It waits until all have answered with the same list, or until one of them has
-// already formed the cluster with this node in it.
+// `run` returns the initial members, sorted by id. It waits until all members have answered with the same list, or until one member
+// has already formed a cluster that includes this node.
 //
 // Errors: ErrInitialClusterMismatch, ErrNotMember, ErrTimeout.
 func (f *formation) run(ctx context.Context) ([]initialRecord, error) {
@@ -130,8 +130,9 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 }
 
 // `meant` reports whether an answer can come from the cluster that this node is configured to form. It returns false for an
-// unrelated cluster, meaning one whose initial members exclude this node and are not all in this node's list. In that case a
-// foreign node holds the address, perhaps only briefly, and its answer says nothing about this node.
+// unrelated cluster. A cluster is unrelated if its initial members exclude this node, and include some node that is not in this
+// node's list. In that case a foreign node holds the address, perhaps only briefly, and that node's answer says nothing about this
+// node.
 func (f *formation) meant(h hello) bool {
 	if h.ClusterID == "" || len(h.Initial) == 0 || h.List == f.self.list {
 		return true

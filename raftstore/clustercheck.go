@@ -9,8 +9,8 @@ import (
 
 // checkForeign refuses a data directory that belongs to a different cluster than the nodes in initial-cluster. The mistake would
 // otherwise go unnoticed, because that list is ignored once a cluster exists. If the directory was created with the same list, no
-// node is asked. Otherwise checkForeign asks the listed nodes, and ignores those that do not answer. Because membership may have
-// changed, it fails only if some node reports another cluster and none reports the directory's cluster.
+// node is asked. Otherwise checkForeign asks the listed nodes, and ignores any that do not answer. Because membership may have
+// changed, checkForeign fails only if some node reports another cluster and none reports the directory's cluster.
 //
 // Error: ErrWrongCluster.
 func (n *Node) checkForeign(ctx context.Context) error {
@@ -37,7 +37,7 @@ func (n *Node) checkForeign(ctx context.Context) error {
 	return foreign
 }
 
-// foundMember is a member of initial-cluster, with the cluster that it reports.
+// foundMember is a member of initial-cluster, with the cluster that the member says it belongs to.
 type foundMember struct {
 	InitialMember
 	clusterID string
@@ -47,8 +47,8 @@ type foundMember struct {
 // machine refuses the connection at once.
 const foreignLimit = 5 * time.Second
 
-// askInitial asks all other members of initial-cluster concurrently, and returns those that answer within foreignLimit, in the
-// order of the list.
+// askInitial asks all other members of initial-cluster concurrently, and returns the members that answer within foreignLimit, in
+// the order of the list.
 func (n *Node) askInitial(ctx context.Context) []foundMember {
 	ctx, cancel := context.WithTimeout(ctx, foreignLimit)
 	defer cancel()

@@ -26,9 +26,9 @@ type InitialMember struct {
 // Config is the configuration of a [Node]. Start from [DefaultConfig]; a zero
 // duration or count is replaced by its default.
 type Config struct {
-	// DataDir is the directory that holds the node's identity, log and snapshots. It is created if it is missing.
+	// DataDir is the directory that holds the node's identity, log and snapshots. The directory is created if it is missing.
 	DataDir string
-	// NodeName is a human-readable label. If InitialCluster is set, NodeName must be one of the names in it.
+	// NodeName is a human-readable label. If InitialCluster is set, NodeName must be one of the names in that list.
 	NodeName string
 	// PeerListen is the host:port on which the node accepts connections from other nodes. Port 0 selects a free port.
 	PeerListen string
@@ -38,8 +38,8 @@ type Config struct {
 	// PeerTLS names the files that secure connections between nodes: either all three, or none for no TLS. The certificate must be
 	// valid for <NodeName>.node.holdfast, as both client and server.
 	PeerTLS tlsfiles.Files
-	// InitialCluster lists all initial members, including this node. It must be the same on every node, in any order. If it is
-	// empty, a new data directory becomes a single-node cluster. It is ignored once the node belongs to a cluster.
+	// InitialCluster lists all initial members, including this node. Every node must have the same list, in any order. If the list
+	// is empty, a new data directory becomes a single-node cluster. The list is ignored once the node belongs to a cluster.
 	InitialCluster []InitialMember
 	// OnWait, if set, is called when the node has to wait for other initial members that are not running yet.
 	OnWait func()
@@ -50,8 +50,8 @@ type Config struct {
 	// Agent makes the node a member that never votes; see [Node.AddAgent]. It requires Join.
 	Agent bool
 
-	// HeartbeatTimeout is how long a follower waits for the leader before it
-	// asks for an election (randomized up to twice the value).
+	// HeartbeatTimeout is how long a follower waits for the leader before asking for an election (randomized up to twice the
+	// value).
 	HeartbeatTimeout time.Duration
 	// ElectionTimeout is how long a candidate waits for votes; at least
 	// HeartbeatTimeout.
@@ -78,7 +78,8 @@ type Config struct {
 	// snapshot.
 	TrailingLogs uint64
 
-	// MaxPending limits the number of this node's undecided proposals. MaxPendingBytes limits the total size of their payloads.
+	// MaxPending limits the number of this node's undecided proposals. MaxPendingBytes limits the total size of those proposals'
+	// payloads.
 	MaxPending      int
 	MaxPendingBytes int64
 
@@ -86,11 +87,11 @@ type Config struct {
 	// the cluster's version from rising.
 	Versions coordinator.Versions
 
-	// NoFsync skips fsync of the log. A crash of the machine then loses acknowledged entries, so use it for tests and benchmarks
-	// only.
+	// NoFsync skips fsync of the log. A crash of the machine then loses acknowledged entries, so use NoFsync for tests and
+	// benchmarks only.
 	NoFsync bool
-	// StoreHook, for tests, is called at the start of each log store operation with its name, under the watchdog. A hook that
-	// blocks simulates a hung disk.
+	// StoreHook, for tests, is called at the start of each log store operation with the operation's name, under the watchdog. A
+	// hook that blocks simulates a hung disk.
 	StoreHook func(op string)
 
 	// Metrics is the node's own metrics registry. By default, metrics are counted but not registered anywhere.
@@ -98,16 +99,16 @@ type Config struct {
 	// Logger receives everything this node logs. By default, log output is discarded.
 	Logger *slog.Logger
 	// Exit is called, at most once, when the node must stop: for a hung disk, a failed checksum, or a broken invariant of the state
-	// machine. By default it logs the reason and ends the process with status 70. If it returns, the node stays up but applies no
-	// more entries.
+	// machine. By default Exit logs the reason and ends the process with status 70. If Exit returns, the node stays up but applies
+	// no more entries.
 	Exit func(reason string)
 }
 
 // exitStatus is the status with which the default Config.Exit ends the process. It is EX_SOFTWARE of sysexits.h.
 const exitStatus = 70
 
-// DefaultConfig returns the defaults of every field that has one. They are chosen so that a killed leader is replaced within half a
-// second at the median and two seconds at worst; DESIGN.md has the measurements.
+// DefaultConfig returns the defaults of every field that has one. The defaults are chosen so that a killed leader is replaced
+// within half a second at the median and two seconds at worst; DESIGN.md has the measurements.
 func DefaultConfig() Config {
 	return Config{
 		PeerListen:        "127.0.0.1:0",
@@ -257,5 +258,5 @@ func (c Config) raftConfig(id string) *raft.Config {
 const maxAppendEntries = 256
 
 // maxAppendBytes limits the size of one AppendEntries message, because heartbeats wait while a follower writes the message to disk.
-// A message always keeps at least one command, whatever its size.
+// A message always keeps at least one command, however large that command is.
 const maxAppendBytes = 16 << 20

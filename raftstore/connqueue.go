@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// connQueue is a net.Listener that yields the peer port's connections of one kind. Closing it does not close the port.
+// connQueue is a net.Listener that yields the peer port's connections of one kind. Closing the queue does not close the port.
 type connQueue struct {
 	addr   net.Addr
 	conns  chan net.Conn
@@ -19,7 +19,7 @@ func newConnQueue(addr net.Addr, port <-chan struct{}) *connQueue {
 	return &connQueue{addr: addr, conns: make(chan net.Conn, 64), port: port, closed: make(chan struct{})}
 }
 
-// `put` hands a connection to the reader, or closes the connection if nobody takes it.
+// `put` hands a connection to the reader, or closes the connection if there is no reader.
 func (q *connQueue) put(c net.Conn) {
 	select {
 	case <-q.closed:

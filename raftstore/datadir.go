@@ -50,8 +50,8 @@ type identityRecord struct {
 	// StoreMade is set once the log store has been created. If the store is missing later, votes and acknowledged entries are lost,
 	// and the node must not come back under this id.
 	StoreMade bool `json:"store_made,omitempty"`
-	// ClusterVersion is the highest cluster version that this node has applied, if that is above the first version. It prevents a
-	// build that does not support the version from starting.
+	// ClusterVersion is the highest cluster version that this node has applied, if that is above the first version. A build that
+	// does not support this version refuses to start.
 	ClusterVersion uint32 `json:"cluster_version,omitempty"`
 	// Admitted is set once the log has contained a record of this node, which makes the node a full member.
 	Admitted bool `json:"admitted,omitempty"`
@@ -69,7 +69,8 @@ type dataDir struct {
 	lock *os.File
 }
 
-// openDataDir creates the directory if it is missing, locks it and checks its format. Errors: ErrDataDirLocked, ErrDataDirFormat.
+// openDataDir creates the directory if it is missing, locks the directory, and checks the directory's format. Errors:
+// ErrDataDirLocked, ErrDataDirFormat.
 func openDataDir(path string) (*dataDir, error) {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%w: %s is a file, not a directory: give another path", ErrDataDirFormat, path)
@@ -89,7 +90,7 @@ func openDataDir(path string) (*dataDir, error) {
 	return d, nil
 }
 
-// lockDir takes an exclusive lock that the kernel releases when the process ends, however it ends.
+// lockDir takes an exclusive lock that the kernel releases when the process ends, for any reason.
 func lockDir(path string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -106,7 +107,7 @@ func lockDir(path string) (*os.File, error) {
 	return nil, fmt.Errorf("raftstore: lock data directory %s: %w", path, err)
 }
 
-// checkFormat reads the format number, or writes it into a new directory.
+// checkFormat reads the format number, or writes the number into a new directory.
 func (d *dataDir) checkFormat() error {
 	raw, err := os.ReadFile(d.file(formatFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -125,8 +126,8 @@ func (d *dataDir) checkFormat() error {
 	return nil
 }
 
-// initFormat marks a new directory as a data directory. It refuses a directory that contains other files, because they could never
-// be told apart from the node's files again.
+// initFormat marks a new directory as a data directory. It refuses a directory that contains other files, because those files could
+// never be told apart from the node's files again.
 func (d *dataDir) initFormat() error {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {

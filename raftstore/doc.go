@@ -3,7 +3,7 @@
 // [StateMachine].
 //
 // A [Node] owns everything about consensus (the log, elections, snapshots, membership, the peer port, the data directory). Only the
-// state machine interprets commands, and it knows nothing about Raft.
+// state machine interprets commands, and the state machine knows nothing about Raft.
 //
 // DESIGN.md describes the formats byte by byte, the path of a proposal, and the design decisions with their costs.
 package raftstore

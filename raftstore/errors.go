@@ -12,8 +12,8 @@ import (
 type Class int
 
 const (
-	// Unknown means that the command may have been applied, or may still be. Send it again with the same id. This is the zero value
-	// because it is the only safe guess.
+	// Unknown means that the command may have been applied, or may still be. Send the command again with the same id. Unknown is
+	// the zero value because it is the only safe guess.
 	Unknown Class = iota
 	// NotApplied means that the command did not enter the log, and never will unless it is sent again.
 	NotApplied
@@ -21,7 +21,7 @@ const (
 	Final
 )
 
-// String returns the name of the class as the documentation writes it.
+// String returns the name of the class as used in the documentation.
 func (c Class) String() string {
 	switch c {
 	case NotApplied:
@@ -112,7 +112,7 @@ func damaged(found error) error {
 	return fmt.Errorf("%w: %w: %s", ErrDataDirCorrupt, found, newMember)
 }
 
-// `classified` attaches a class to an error whose sentinel does not determine it.
+// `classified` attaches a class to an error whose sentinel does not determine the class.
 type classified struct {
 	class Class
 	err   error

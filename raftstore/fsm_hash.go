@@ -19,7 +19,7 @@ import (
 const hashesKept = 16
 
 // hashLog keeps the hash of the whole state at each index that a MarkHash command marked. Replicas are equal if and only if their
-// hashes at the same index are. Apply captures the view, and the hash is computed in the background.
+// hashes at the same index are equal. Apply captures the view, and the hash is computed in the background.
 type hashLog struct {
 	mu   sync.Mutex
 	list []*markedHash
@@ -58,9 +58,9 @@ func (l *hashLog) find(index uint64) *markedHash {
 	return nil
 }
 
-// `hash` returns a hash of all records and the keyed state. The result depends on their content, not on their layout. From cluster
-// version 2 on, it excludes error messages, which two builds may word differently. `hash` temporarily removes those messages from
-// the view, so no one else may use the view during the call.
+// `hash` returns a hash of all records and the keyed state. The result depends only on the content, not on the layout. From cluster
+// version 2 on, the hash excludes error messages, which two builds may word differently. `hash` temporarily removes those messages
+// from the view, so no one else may use the view during the call.
 func (v *fsmView) hash() (string, error) {
 	d := xxhash.New()
 	var size [8]byte

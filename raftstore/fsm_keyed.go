@@ -12,7 +12,7 @@ import (
 )
 
 // keyedState lets the coordinator's machine control the keyed state. An impossible request, such as for a version of an unknown
-// subtask, is a broken invariant: it is recorded, and halts the node.
+// subtask, is a broken invariant. The violation is recorded, and halts the node.
 type keyedState struct {
 	store    *keyed.Store
 	broken   error
@@ -41,7 +41,8 @@ func SpaceConfig(sp coordinator.Space) keyedstate.SpaceConfig {
 	return cfg
 }
 
-// KeyedState converts a state descriptor to the configuration of keyed state. maxBytes limits its keys and values; 0 means no limit.
+// KeyedState converts a state descriptor to the configuration of keyed state. maxBytes limits the total size of the state's keys
+// and values; 0 means no limit.
 func KeyedState(id uint32, d *holdfastv1.StateDescriptor, maxBytes int64) keyedstate.StateConfig {
 	c := keyedstate.StateConfig{
 		ID: id, Type: keyedType(d), MaxBytes: maxBytes,

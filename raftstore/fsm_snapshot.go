@@ -95,7 +95,8 @@ func (f *fsm) swap(index uint64, m *coordinator.Machine, k *keyedState) {
 	f.hub.publish(touched)
 }
 
-// readRecords reads the coordinator's part and counts its bytes by kind in the map `sizes`, if that is not nil.
+// readRecords reads the coordinator's part of a snapshot. If `sizes` is not nil, readRecords also adds up the bytes of each record
+// kind there.
 func readRecords(br *bufio.Reader, sizes map[string]uint64) ([]*internalv1.Record, error) {
 	n, err := binary.ReadUvarint(br)
 	if err != nil {

@@ -29,7 +29,7 @@ const (
 	frameHeader  = 8
 	maxFrameBody = 16 << 10
 
-	// tlsHandshake is the first byte of every TLS connection. A version of 3.x follows it.
+	// tlsHandshake is the first byte of every TLS connection. A version of 3.x follows that byte.
 	tlsHandshake = 22
 )
 
@@ -56,7 +56,7 @@ const (
 	answerDialerVersion answerCode = 7
 	answerOwnVersion    answerCode = 8
 	answerRemoved       answerCode = 9
-	// answerWrongCertificate means that the dialer's certificate does not belong to the node that it claims to be.
+	// answerWrongCertificate means that the dialer's certificate does not belong to the node that the dialer claims to be.
 	answerWrongCertificate answerCode = 10
 	// answerNeedsTLS is the only answer that a dialer without TLS gets.
 	answerNeedsTLS answerCode = 11
@@ -73,7 +73,7 @@ func (e *versionError) Error() string {
 	return fmt.Sprintf("%s: the other node speaks version %d, this build version %d; %s", errVersion, e.got, frameVersion, runTogether)
 }
 
-// Unwrap returns errVersion, so that errors.Is matches it.
+// Unwrap returns errVersion, so that errors.Is matches a versionError against errVersion.
 func (e *versionError) Unwrap() error { return errVersion }
 
 // runTogether is the advice that errors give when two builds are incompatible.
@@ -82,7 +82,8 @@ const runTogether = "run builds of releases that work together, see docs/upgrade
 // errNotReady is the refusal of a node that has no cluster yet.
 var errNotReady = errors.New("raftstore: peer has no cluster yet")
 
-// errRefusedVersion is a peer's refusal because of the cluster version. Its text says which node does not support that version.
+// errRefusedVersion is a peer's refusal because of the cluster version. The error's text says which node does not support that
+// version.
 var errRefusedVersion = errors.New("raftstore: peer refuses the connection")
 
 // `greeting` is the first frame that the dialer sends.
@@ -97,8 +98,8 @@ type greeting struct {
 	Address   string // the dialer's advertised address, or empty
 }
 
-// spokenVersions holds the cluster versions that a node supports, and the version that it has applied, which is 0 if it has no
-// cluster yet.
+// spokenVersions holds the cluster versions that a node supports, and the version that the node has applied. The applied version is
+// 0 if the node has no cluster yet.
 type spokenVersions struct {
 	coordinator.Versions
 	Cluster uint32

@@ -57,8 +57,7 @@ func newIdentity(dir *dataDir, cfg Config) (*identity, error) {
 	return id, nil
 }
 
-// clusterVersion returns the committed cluster version as far as this node has
-// applied it; 0 for a node that has no cluster yet.
+// clusterVersion returns the newest cluster version that this node has applied, or 0 if the node has no cluster yet.
 func (i *identity) clusterVersion() uint32 {
 	rec := i.record()
 	if rec.ClusterID == "" {
@@ -101,8 +100,8 @@ func (i *identity) update(change func(*identityRecord)) error {
 	return nil
 }
 
-// `adopt` makes a joining node part of the given cluster. It is called when that cluster's leader addresses the node by the node's
-// random id, which only a leader that was asked to add the node can know.
+// `adopt` makes a joining node part of the given cluster. `adopt` is called when that cluster's leader addresses the node by the
+// node's random id. A leader can know this id only if it was asked to add the node.
 func (i *identity) adopt(clusterID string) error {
 	if err := i.update(func(r *identityRecord) {
 		if r.ClusterID == "" {

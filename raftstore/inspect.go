@@ -31,8 +31,8 @@ type SnapshotJob struct {
 	Sinks []*holdfastv1.SinkDescription
 }
 
-// InspectSnapshot reads a whole snapshot, checks every checksum and decodes all
-// of it, as a node that loads it would.
+// InspectSnapshot reads a whole snapshot, checks every checksum and decodes all content, just as a node does when loading a
+// snapshot.
 //
 // # Errors
 //
@@ -52,7 +52,7 @@ func decodeSnapshot(in io.Reader) (SnapshotInfo, *fsm, error) {
 	f.sizes = map[string]uint64{}
 	err = f.Restore(r)
 	if bad := r.verified(); err == nil || bad != nil {
-		// If there is a checksum error, report it, because it caused the state machine's error.
+		// If there is a checksum error, report that error, because the corruption is what caused the state machine's error.
 		err = bad
 	}
 	if err != nil {

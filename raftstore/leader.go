@@ -8,23 +8,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Leader returns the leader as this node knows it, which may be out of date by
-// one election.
+// Leader returns the leader known to this node. The answer may be out of date by one election.
 func (n *Node) Leader() (id, address string, ok bool) {
 	addr, lid := n.raft.LeaderWithID()
 	return string(lid), string(addr), lid != ""
 }
 
-// IsLeader reports whether this node believes it leads. Only [Node.Barrier]
-// proves it.
+// IsLeader reports whether this node believes that it is the leader. Only [Node.Barrier] proves leadership.
 func (n *Node) IsLeader() bool { return n.raft.State() == raft.Leader }
 
 // Term returns the current Raft term of this node.
 func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 
-// LeaderChanges returns a channel that holds a value after any change of leader that this node sees, including its own election or
-// loss of leadership. Values do not pile up, so after receiving one, check [Node.Leader] and [Node.IsLeader]. The channel initially
-// holds a value. The function `cancel` ends the notifications, and may be called more than once.
+// LeaderChanges returns a channel that holds a value after any change of leader that this node sees, including this node's own
+// election or loss of leadership. Values do not pile up, so after receiving one, check [Node.Leader] and [Node.IsLeader]. The
+// channel initially holds a value. The function `cancel` ends the notifications, and may be called more than once.
 func (n *Node) LeaderChanges() (changes <-chan struct{}, cancel func()) {
 	return n.changes.subscribe()
 }
@@ -63,7 +61,7 @@ func (b *broadcast) notify() {
 }
 
 // `observe` wakes the subscribers on Raft's observations, and passes each leader to sawLeader. It uses the observer's filter as a
-// callback, because Raft calls that for every observation, whereas its channels may drop some.
+// callback, because Raft calls the filter for every observation, whereas an observer's channel may drop observations.
 func (b *broadcast) observe(r *raft.Raft, sawLeader func(raft.ServerID)) {
 	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch seen := o.Data.(type) {
@@ -77,8 +75,9 @@ func (b *broadcast) observe(r *raft.Raft, sawLeader func(raft.ServerID)) {
 	}))
 }
 
-// `await` starts a Raft operation and waits for it until ctx ends. It is needed because neither starting the operation, which
-// blocks while the main loop is busy, nor the future's Error method takes a context.
+// `await` starts a Raft operation and waits until the operation completes or ctx ends. The Raft library blocks in two places that
+// take no context: starting an operation blocks while the main loop is busy, and the future's Error method blocks until the result
+// is known.
 func (n *Node) await(ctx context.Context, awaited string, start func() raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- start().Error() }()

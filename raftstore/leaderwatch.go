@@ -12,8 +12,9 @@ import (
 //
 // The Raft library checks for a silent leader only when a timer fires, every one to two timeouts. Contact with the leader does not
 // reset that timer, and if the silence is still too short, the timer starts over. A follower therefore notices a dead leader only
-// after one to three timeouts, and in a cluster of three both followers must notice before one can win. Checking as soon as the
-// timeout expires halves that delay. That allows a longer timeout, which a slow disk does not trigger.
+// after one to three timeouts, and in a cluster of three both followers must notice before one can win. watchLeader halves that
+// delay by making Raft check as soon as the timeout expires. The timeout can therefore be long enough that a slow disk does not
+// trigger an election.
 func (n *Node) watchLeader() {
 	timeout := n.cfg.HeartbeatTimeout
 	timer := time.NewTimer(timeout)
@@ -50,8 +51,8 @@ func sentryPatience(timeout time.Duration) time.Duration {
 	return timeout + rand.N(timeout/5)
 }
 
-// wakeRaft makes Raft check now how long the leader has been silent. Raft does that whenever its heartbeat timeout is shortened, by
-// any amount.
+// wakeRaft makes Raft check now how long the leader has been silent. Raft runs this check whenever its heartbeat timeout is
+// shortened, by any amount.
 func (n *Node) wakeRaft() {
 	rc := n.raft.ReloadableConfig()
 	shorter := rc

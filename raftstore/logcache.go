@@ -8,8 +8,8 @@ import (
 )
 
 // logCache keeps the newest entries of the log in memory, for followers and for the state machine. Raft reads each entry once for
-// each follower, and a follower reads it again when it is committed, one message later. Each read that misses the cache costs a
-// database transaction.
+// each follower, and a follower reads the entry again one message later, when the entry is committed. Each read that misses the
+// cache costs a database transaction.
 //
 // The library's own cache limits only the number of entries, not their size.
 type logCache struct {
@@ -18,8 +18,8 @@ type logCache struct {
 	onWrite func(last uint64)
 
 	mu sync.RWMutex
-	// `ring` holds the entries in [first, next), each at its log index modulo len(ring). They are copies, because Raft's own
-	// entries are part of futures that hold their results.
+	// `ring` holds the entries in [first, next), each at its log index modulo len(ring). The entries are copies, because each of
+	// Raft's own entries is part of a future that also holds the command's result.
 	ring        []raft.Log
 	first, next uint64
 	// The field `bytes` is the total size of the entries, at most maxBytes.

@@ -150,10 +150,10 @@ func (s *logStore) wrote(start time.Time, logs ...*raft.Log) {
 const deleteChunk = 1024
 
 // DeleteRange implements raft.LogStore. It deletes in parts: truncating the log after a snapshot can mean hundreds of thousands of
-// entries, and one transaction over them would block the log for seconds.
+// entries, and one transaction for all of those entries would block the log for seconds.
 //
 // A crash between two parts must leave no hole in the log. A range that reaches the end of the log is therefore deleted from the
-// end, and any other range from its start, which is the start of the log.
+// end, and any other range from the start. Such a range always begins at the start of the log.
 func (s *logStore) DeleteRange(first, last uint64) error {
 	end, err := s.LastIndex()
 	if err != nil {
@@ -208,8 +208,8 @@ func (s *logStore) close() error {
 // stampKey is the key under which the log store records the node id, so that one node's store cannot be mistaken for another's.
 var stampKey = []byte("holdfast/node-id")
 
-// checkStamp compares the node id in the store with the data directory's identity. If the store is new, it stamps the store and
-// records that in the identity. Errors: ErrDataDirCorrupt.
+// checkStamp compares the node id in the store with the data directory's identity. If the store is new, checkStamp writes the node
+// id into the store, and records in the identity that the store exists. Errors: ErrDataDirCorrupt.
 func (s *logStore) checkStamp(self *identity) error {
 	rec := self.record()
 	stamp, err := s.Get(stampKey)

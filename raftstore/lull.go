@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// `lull` tracks periods in which the cluster is idle, and lets the goroutines of the Raft library sleep during them.
+// `lull` tracks periods in which the cluster is idle, and lets the goroutines of the Raft library sleep during those periods.
 //
 // The library wakes each replicator after every CommitTimeout and sends ten heartbeats in each HeartbeatTimeout, and neither can be
-// turned off. During a lull, the transport therefore blocks these goroutines when they call it. A blocked goroutine cannot react to
-// anything, so every event that may give it work ends the lull: a write to the log, a linearizable read, a message that failed, and
-// a change of the leader.
+// turned off. During a lull, the transport therefore blocks these goroutines as soon as they call the transport. A blocked
+// goroutine cannot react to anything, so every event that may give such a goroutine work ends the lull: a write to the log, a
+// linearizable read, a message that failed, and a change of the leader.
 //
 // The zero value is ready for use, and all methods may be called concurrently.
 type lull struct {
@@ -58,7 +58,7 @@ func (l *lull) after(quiet time.Duration) (ended <-chan struct{}, newest uint64)
 	return l.ended, l.newest
 }
 
-// sleepUntil waits until `ended` is closed or the time `until` is reached, and reports whether it waited at all. It returns
+// sleepUntil waits until `ended` is closed or the time `until` is reached, and reports whether there was any wait. It returns
 // immediately if `ended` is nil.
 func sleepUntil(ended <-chan struct{}, until time.Time) bool {
 	left := time.Until(until)
@@ -73,14 +73,14 @@ func sleepUntil(ended <-chan struct{}, until time.Time) bool {
 }
 
 const (
-	// restAfter is how long the cluster must be idle before heartbeats slow down. A job with a checkpoint every second keeps them
-	// fast.
+	// restAfter is how long the cluster must be idle before heartbeats slow down. A job with a checkpoint every second keeps
+	// heartbeats at their normal rate.
 	restAfter = 1500 * time.Millisecond
 	// leastMargin is the length of a stall that an idle leader must still survive after its heartbeats have slowed down. If the
 	// heartbeat timeout is no longer than this, heartbeats never slow down.
 	leastMargin = 200 * time.Millisecond
-	// longestRestingBeat is the maximum interval between heartbeats in an idle cluster. It does not grow with the heartbeat
-	// timeout, because followers may have a shorter timeout than their leader.
+	// longestRestingBeat is the maximum interval between heartbeats in an idle cluster. The interval does not grow with the
+	// heartbeat timeout, because followers may have a shorter timeout than their leader.
 	longestRestingBeat = 100 * time.Millisecond
 )
 

@@ -13,7 +13,7 @@ import (
 // committed yet.
 type Member struct {
 	ID string
-	// Name is the NodeName of the member, or empty if this node has not yet exchanged a handshake with it.
+	// Name is the NodeName of the member, or empty if this node has not yet exchanged a handshake with that member.
 	Name    string
 	Address string
 	// Voter is false for a member that receives the log without a vote.
@@ -30,7 +30,8 @@ func (n *Node) Members() []Member {
 	return members
 }
 
-// `servers` returns the servers of the newest Raft configuration. Raft's future for it is already resolved, so this does not block.
+// `servers` returns the servers of the newest Raft configuration. Raft's future for the configuration is already resolved, so the
+// call does not block.
 func (n *Node) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.ID()) }
@@ -45,13 +46,13 @@ func (n *Node) member(id string) (raft.Server, bool) {
 }
 
 // AddMember adds the node with the given id and address to the cluster, or changes an existing member's address and voter status.
-// The node must be up, because it is asked for its id first. A new voter starts as a non-voter until it has caught up, so that a
-// slow newcomer does not delay commits. AddMember must be called on the leader.
+// The node must be up, because AddMember first asks the node for its id. A new voter starts as a non-voter until it has caught up,
+// so that a slow newcomer does not delay commits. AddMember must be called on the leader.
 //
 // # Errors
 //
-// It may return ErrNotLeader, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrTimeout, ErrLeadershipLost, and ErrRole if an
-// agent is to become a voter. After an error of class Unknown, check Members and call it again; that is safe.
+// AddMember may return ErrNotLeader, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrTimeout, ErrLeadershipLost, and ErrRole
+// if an agent is to become a voter. After an error of class Unknown, check Members and call AddMember again, which is safe.
 func (n *Node) AddMember(ctx context.Context, id, address string, voter bool) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -168,9 +169,9 @@ func (n *Node) WaitMember(ctx context.Context) error {
 	}
 }
 
-// TransferLeadership hands leadership to the given voter or, if toID is empty, to the voter with the most recent log. It must be
-// called on the leader. It is meant for a node that is about to stop. If the transfer hangs for DrainTimeout, the node calls Exit,
-// because Raft might otherwise refuse writes forever (hashicorp/raft issue 696).
+// TransferLeadership hands leadership to the given voter or, if toID is empty, to the voter with the most recent log.
+// TransferLeadership must be called on the leader, and is meant for a node that is about to stop. If the transfer hangs for
+// DrainTimeout, the node calls Exit, because Raft might otherwise refuse writes forever (hashicorp/raft issue 696).
 //
 // # Errors
 //

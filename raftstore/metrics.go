@@ -81,7 +81,7 @@ func newMetrics() *metrics {
 // `settled` counts the outcome of a proposal.
 func (m *metrics) settled(err error) { m.proposals[Outcome(err)].Inc() }
 
-// `committed` records the latency of a proposal, from the time when Raft took it.
+// `committed` records the latency of a proposal, from the time when Raft accepted the proposal.
 func (m *metrics) committed(start time.Time) { m.commitSeconds.Observe(time.Since(start).Seconds()) }
 
 // `wrote` records how long it took to write log entries.
@@ -241,7 +241,7 @@ func (c stateCollector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector. It reads under the lock, and sends after releasing it.
+// Collect implements prometheus.Collector. It reads the values under the lock, and sends the metrics after releasing the lock.
 func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	var out []prometheus.Metric
 	nowMs := int64(0) // nothing has expired
@@ -266,7 +266,7 @@ func keyedMetrics(view *coordinator.View, k *keyed.Store, nowMs int64) []prometh
 		for _, id := range s.Subtasks {
 			b, n, err := k.Bytes(id, s.StateID)
 			if err != nil {
-				continue // its splits are not known yet
+				continue // the source's splits are not known yet
 			}
 			keys, bytes = keys+n, bytes+b
 			if s.Limit > 0 && float64(b)/float64(s.Limit) > fullest {

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Node is one member of the Raft group. All methods are safe for concurrent
-// use. After [Node.Close] they return ErrShutdown or zero values.
+// Node is one member of the Raft group. All methods are safe for concurrent use. After [Node.Close] the methods return ErrShutdown
+// or zero values.
 type Node struct {
 	cfg    Config
 	logger *slog.Logger
@@ -42,12 +42,12 @@ type Node struct {
 // retainedSnapshots is the number of log snapshots that are kept on disk.
 const retainedSnapshots = 2
 
-// Open starts the node on its data directory. With InitialCluster, it first waits until it has met all initial members, or ctx
-// ends. A joining node is returned at once, so that its ID can be given to the leader; see [Node.WaitMember].
+// Open starts the node on its data directory. With InitialCluster, Open first waits until the node has contacted all initial
+// members, or ctx ends. A joining node is returned at once, so that its ID can be given to the leader; see [Node.WaitMember].
 //
 // # Errors
 //
-// It may return ErrDataDirLocked, ErrDataDirFormat, ErrDataDirCorrupt, ErrWrongCluster, ErrInitialClusterMismatch, ErrNotMember,
+// Open may return ErrDataDirLocked, ErrDataDirFormat, ErrDataDirCorrupt, ErrWrongCluster, ErrInitialClusterMismatch, ErrNotMember,
 // ErrBadSnapshot, ErrTimeout or ErrClusterVersion.
 func Open(ctx context.Context, cfg Config, sm StateMachine) (*Node, error) {
 	cfg = cfg.withDefaults()
@@ -65,7 +65,7 @@ func Open(ctx context.Context, cfg Config, sm StateMachine) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("raftstore: register metrics: %w", err), n.Close())
 	}
 	if n.Membership() == WasRemoved {
-		// The node was removed from its cluster, so it is not up. The services that run on it report that status.
+		// The node was removed from its cluster, so the node is not up. The node's services report that status.
 		return n, nil
 	}
 	n.logger.Info("node is up", "node", n.ID(), "name", n.Name(), "cluster", n.ClusterID(), "peers", n.Address())
@@ -158,8 +158,8 @@ func (n *Node) Close() error {
 	return n.stopErr
 }
 
-// HandOff hands over leadership, as [Node.Close] does, if this node leads and another voter can take it. Call it before stopping other
-// components, so that nothing waits for a leader that is about to go.
+// HandOff hands over leadership, as [Node.Close] does, if this node leads and another voter can take over. Call HandOff before
+// stopping other components, so that nothing waits for a leader that is about to go.
 func (n *Node) HandOff(ctx context.Context) {
 	voters := 0
 	for _, m := range n.Members() {
@@ -176,7 +176,7 @@ func (n *Node) HandOff(ctx context.Context) {
 }
 
 // Kill stops the node abruptly, as much like a process crash as is possible within a process: connections are cut, leadership is
-// not handed over, and open proposals end as unknown. It is for tests.
+// not handed over, and open proposals end as unknown. Kill is meant for tests.
 func (n *Node) Kill() {
 	n.stopOnce.Do(func() {
 		n.port.close()

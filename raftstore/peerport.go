@@ -18,7 +18,7 @@ import (
 const maxHandshakes = 128
 
 // peerPort is the one port that other nodes connect to. It reads the greeting of each connection and dispatches the connection
-// according to its kind.
+// according to the connection's kind.
 type peerPort struct {
 	ln      net.Listener
 	self    *identity
@@ -69,8 +69,8 @@ func listenPeers(cfg Config, self *identity, applied func() uint64, unfit func(r
 	return p, nil
 }
 
-// BoundAddress returns the address at which others reach a listening port. It keeps the host as it was written, because a certificate is
-// issued for the name and not for the IP address.
+// BoundAddress returns the address at which others reach a listening port. It keeps the host as written in `listen`, because a
+// certificate is issued for the name and not for the IP address.
 func BoundAddress(listen string, bound net.Addr) string {
 	host, _, err := net.SplitHostPort(listen)
 	_, port, boundErr := net.SplitHostPort(bound.String())
@@ -120,7 +120,7 @@ func (p *peerPort) serve() {
 	}
 }
 
-// `handle` reads one greeting, answers it, and dispatches the connection.
+// `handle` reads one greeting, sends the answer, and dispatches the connection.
 func (p *peerPort) handle(raw net.Conn) {
 	conn := p.track(raw)
 	if conn == nil {
@@ -253,7 +253,7 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 	if err := conn.SetDeadline(deadline); err != nil {
 		return answer{}, err
 	}
-	// A canceled context must end the handshake before its deadline.
+	// A canceled context must end the handshake before the handshake's deadline.
 	stop := context.AfterFunc(ctx, func() { _ = conn.raw.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	if p.tls != nil {
@@ -306,7 +306,7 @@ func (p *peerPort) askHello(ctx context.Context, id, address string) (hello, err
 	return a.hello, nil
 }
 
-// helloOf is like askHello, for a member of Raft's configuration at whatever address it has now.
+// helloOf is like askHello, for a member of Raft's configuration at that member's current address.
 func (p *peerPort) helloOf(ctx context.Context, id, configured string) (hello, error) {
 	conn, a, err := p.dialMember(ctx, kindHello, id, configured)
 	if err != nil {
@@ -337,7 +337,7 @@ func (p *peerPort) close() {
 
 // peerConn is a connection that the port tracks, so that closing the port also closes the connection.
 type peerConn struct {
-	// Conn is the raw connection, or TLS on top of it. It is set before the connection is shared.
+	// Conn is the raw connection, or TLS on top of the raw connection. Conn is set before the connection is shared.
 	net.Conn
 	raw  net.Conn
 	port *peerPort
@@ -357,7 +357,7 @@ func (p *peerPort) track(conn net.Conn) *peerConn {
 }
 
 // Close implements net.Conn. It skips TLS's close_notify, which could block on a node that has stopped reading. The protocols on
-// top mark their own ends.
+// top signal the end of their data themselves.
 func (c *peerConn) Close() error {
 	c.port.mu.Lock()
 	delete(c.port.conns, c)

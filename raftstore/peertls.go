@@ -117,8 +117,8 @@ func certificateOf(conn net.Conn) *x509.Certificate {
 	return t.ConnectionState().PeerCertificates[0]
 }
 
-// `proves` checks a node's claimed name against its certificate, and against the name already known for its id. Otherwise one node
-// could impersonate another.
+// `proves` checks a node's claimed name against the node's certificate, and against the name already known for the node's id.
+// Otherwise one node could impersonate another.
 func (i *identity) proves(c *x509.Certificate, id, name string) error {
 	if c == nil {
 		return nil

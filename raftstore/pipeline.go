@@ -11,16 +11,17 @@ import (
 // `pipeline` keeps a replicator of the Raft library from deadlocking (hashicorp/raft issue 612, open).
 //
 // The library reads the answers of a pipeline in one goroutine, which exits at the first unsuccessful answer. Another goroutine
-// sends the requests, and notices that exit only between two sends. A send that starts at that moment passes its request to a
-// decoder that is blocked on an answer that nobody reads, and both wait forever. The follower then gets heartbeats but no more
-// entries until the leader restarts, and the leader cannot be stopped.
+// sends the requests, and notices that exit only between two sends. After the exit, the pipeline's decoder blocks, because nobody
+// takes the next answer. A send that has already started waits for the decoder to take the request, so the send blocks forever too.
+// The follower then gets heartbeats but no more entries until the leader restarts, and the leader cannot be stopped.
 //
-// To prevent that, this type takes answers from the decoder immediately, and buffers them until they are read. A send then waits
-// only for one answer from the network, and that wait has a timeout.
+// To prevent this deadlock, this type takes answers from the decoder immediately, and buffers each answer until the library reads
+// it. A send then waits only for one answer from the network, and that wait has a timeout.
 //
 // `pipeline` also drops redundant appends. The library sends an append every CommitTimeout, even without entries, so that followers
 // learn the commit index soon. In an idle cluster that is a hundred messages per second for each follower, which accounts for most
-// of the idle load. Once the follower has confirmed the whole log and knows that it is committed, the replicator sleeps; see lull.
+// of the idle load. Once the follower has confirmed the whole log and knows that the log is committed, the replicator sleeps; see
+// lull.
 type pipeline struct {
 	raft.AppendPipeline
 	// `commit` and `previous` are the indexes in the last append, and `sent` is when that append was sent. The library sends from
@@ -64,8 +65,8 @@ func (p *pipeline) forward() {
 	}
 }
 
-// repeatAppends is the interval at which a redundant append is sent anyway, so that a dead connection is found before it is needed
-// for new entries. repeatInLull is the longer interval for an idle cluster, where heartbeats detect a lost follower.
+// repeatAppends is the interval at which a redundant append is sent anyway, so that a dead connection is found before new entries
+// have to be sent. repeatInLull is the longer interval for an idle cluster, where heartbeats detect a lost follower.
 const repeatAppends, repeatInLull = 100 * time.Millisecond, time.Second
 
 // AppendEntries implements raft.AppendPipeline. A dropped append has no future and no answer. That is safe because the library only
@@ -85,7 +86,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// `sleep` blocks until the lull is over if the follower needs nothing. It reports whether it blocked.
+// `sleep` blocks until the lull ends, provided that the follower needs nothing. It reports whether it blocked.
 func (p *pipeline) sleep() bool {
 	ended, newest := p.lull.after(repeatAppends)
 	if newest != p.previous || p.commit != p.previous || p.unread.Load() > 0 {

@@ -74,11 +74,11 @@ func (p *proposal) Wait(ctx context.Context) (any, uint64, error) {
 	}
 }
 
-// `proposer` is the bounded queue in front of Raft. Raft's own Apply blocks while its main loop writes to the disk, and does not
+// `proposer` is the bounded queue in front of Raft. Raft's own Apply blocks while Raft's main loop writes to the disk, and does not
 // limit the proposals in flight.
 //
-// One goroutine hands proposals to Raft, so that they enter the log in the order of the calls to `submit`. Another goroutine
-// collects the outcomes in the same order.
+// One goroutine hands proposals to Raft, so that the proposals enter the log in the order of the calls to `submit`. Another
+// goroutine collects the outcomes in the same order.
 type proposer struct {
 	apply    func(data []byte) raft.ApplyFuture
 	maxCount int
@@ -271,7 +271,7 @@ func applyError(err error) error {
 // Propose queues a command for the log, and returns immediately.
 //
 // `payload` is copied, and must not be changed until Propose returns. ctx limits only the time that the command waits in the queue
-// before Raft takes it.
+// before Raft takes the command.
 //
 // # Consistency
 //

@@ -18,7 +18,7 @@ import (
 const maxRepeatedInstalls = 3
 
 // `shell` is the state machine as Raft sees it. It checks envelopes and snapshots, tracks the applied index, and stops the node if
-// continuing would make this replica diverge. Raft calls it from one goroutine.
+// continuing would make this replica diverge. Raft calls the shell from one goroutine.
 type shell struct {
 	sm        StateMachine
 	clusterID func() string
@@ -27,9 +27,9 @@ type shell struct {
 	applied   appliedIndex
 	metrics   *metrics
 	halted    atomic.Bool
-	// saveVersion stores the cluster version on disk, and the field `version` is the value that it stored last. The field `unsupported`
-	// says why a snapshot of another version was refused. The field `refused` says why the newest snapshot was refused, for any
-	// reason.
+	// saveVersion stores the cluster version on disk, and the field `version` is the value that was stored last. The field
+	// `unsupported` says why a snapshot of another version was refused. The field `refused` says why the newest snapshot was
+	// refused, for any reason.
 	saveVersion func(v uint32) error
 	version     uint32
 	unsupported error
@@ -85,7 +85,7 @@ func (s *shell) ApplyBatch(logs []*raft.Log) []any {
 	return results
 }
 
-// noteVersion stores a newly applied cluster version on disk, before the applied index or any result reveals it.
+// noteVersion stores a newly applied cluster version on disk, before the applied index or any result reveals that version.
 func (s *shell) noteVersion() error {
 	m, ok := s.sm.(Versioned)
 	if !ok || s.halted.Load() {
@@ -193,9 +193,9 @@ func (s *shell) restore(in io.Reader) (snapshotHeader, error) {
 	return r.header, nil
 }
 
-// countInstall counts the installs of a snapshot, and halts the node if the leader keeps sending the same one. That happens when
-// the node refuses the entries after the snapshot each time. A restart helps if the log on disk is good; otherwise the node must
-// come back as a new member.
+// countInstall counts the installs of a snapshot, and halts the node if the leader keeps sending the same snapshot. That happens
+// when the node refuses the entries after the snapshot each time. A restart helps if the log on disk is good; otherwise the node
+// must come back as a new member.
 func (s *shell) countInstall(index uint64) {
 	if !s.running.Load() {
 		return

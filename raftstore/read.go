@@ -10,11 +10,11 @@ import (
 )
 
 // pollApplied is the polling interval for waits on Raft's internal entries at the end of the log. The state machine never sees
-// those entries, so it cannot signal them.
+// those entries, and so cannot signal that they have been applied.
 const pollApplied = 5 * time.Millisecond
 
 // AppliedIndex returns the index of the last entry that has actually been applied to the state machine, or the index of the
-// snapshot that it was restored from. Trailing internal entries of Raft, which change nothing, are not counted.
+// snapshot that the state machine was restored from. Trailing internal entries of Raft, which change nothing, are not counted.
 func (n *Node) AppliedIndex() uint64 {
 	index, _ := n.shell.applied.get()
 	return index
@@ -100,8 +100,8 @@ func (n *Node) onlyInternalAfter(applied, index uint64) bool {
 		err := n.log.GetLog(i, &l)
 		switch {
 		case err != nil && i <= n.snapshotIndex():
-			// The entry was truncated because the restored snapshot covers it. A snapshot's index includes trailing internal
-			// entries.
+			// The entry was truncated because the restored snapshot covers that entry. A snapshot's index includes trailing
+			// internal entries.
 		case err != nil, l.Type == raft.LogCommand, l.Type == raft.LogConfiguration:
 			return false
 		}
@@ -109,14 +109,13 @@ func (n *Node) onlyInternalAfter(applied, index uint64) bool {
 	return true
 }
 
-// Barrier makes the next read of the local state machine linearizable: it
-// returns when everything that was committed before the call has been applied
-// here, and a majority confirmed after the call that this node leads.
+// Barrier makes the next read of the local state machine linearizable. It returns once two conditions hold: this node has applied
+// everything that was committed before the call, and a majority has confirmed since the call began that this node is the leader.
 //
 // # Errors
 //
-// It may return ErrNotLeader, ErrLeadershipLost, ErrTimeout, ErrShutdown or ErrHalted. A read writes to the log at most once in a
-// term, so the call can be retried after any of these errors.
+// Barrier may return ErrNotLeader, ErrLeadershipLost, ErrTimeout, ErrShutdown or ErrHalted. A read writes to the log at most once
+// in a term, so the call can be retried after any of these errors.
 func (n *Node) Barrier(ctx context.Context) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -124,8 +123,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 	asked := time.Now()
 	term := n.raft.CurrentTerm()
 	if n.barrierTerm.Load() != term {
-		// Until an entry of its own term is committed, a leader does not know
-		// how far the log is committed.
+		// A leader does not know how far the log is committed until an entry of the current term is committed.
 		if err := n.await(ctx, "barrier", n.barrier); err != nil {
 			return n.readError(err)
 		}

@@ -92,7 +92,7 @@ func mustBeEmpty(path string) error {
 	return nil
 }
 
-// writeSeed converts the state into that of a new cluster, and writes it.
+// writeSeed converts the state into the state of a new cluster, and writes the result to the seed file.
 func (f *fsm) writeSeed(dir *dataDir, seed *seedRecord) error {
 	f.mu.Lock()
 	f.machine.Refound(seed.Index)
@@ -116,8 +116,9 @@ func (f *fsm) writeSeed(dir *dataDir, seed *seedRecord) error {
 	})
 }
 
-// `plant` makes the seed the first snapshot of a cluster, with the initial members as its configuration. All members do the same,
-// so they start as if each had received that snapshot. If the node crashes partway, `plant` simply runs again.
+// `plant` makes the seed the first snapshot of a cluster, with the initial members as the snapshot's configuration. All members do
+// the same, so the cluster starts as if each member had received that snapshot. If the node crashes partway, `plant` simply runs
+// again.
 func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.SnapshotStore) error {
 	list, err := snaps.List()
 	if err != nil {

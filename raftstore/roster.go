@@ -45,8 +45,8 @@ func (n *Node) MarkAdmitted() error {
 // Admitted reports whether [Node.MarkAdmitted] has ever been called.
 func (n *Node) Admitted() bool { return n.self.record().Admitted }
 
-// MarkRemoved records on disk that this node is no longer a member. The caller must have learned that from a leader that proved its
-// leadership. This is final: the node refuses every peer, and its data directory cannot be used again.
+// MarkRemoved records on disk that this node is no longer a member. The caller must have learned of the removal from a leader that
+// proved its leadership. The mark is final: the node refuses every peer, and its data directory cannot be used again.
 func (n *Node) MarkRemoved() error {
 	return n.self.update(func(r *identityRecord) { r.Removed = true })
 }
@@ -58,12 +58,12 @@ type Peer struct {
 	ClusterID string
 }
 
-// LookUp asks the node at a peer address who it is.
+// LookUp asks the node at a peer address for that node's identity.
 //
 // # Errors
 //
-// It returns ErrPeerUnreachable if nothing answers, or if something other than a peer port answers. It returns ErrRemoved if the
-// node that answers was removed from its cluster.
+// LookUp returns ErrPeerUnreachable if nothing answers, or if something other than a peer port answers. It returns ErrRemoved if
+// the node that answers was removed from its cluster.
 func (n *Node) LookUp(ctx context.Context, address string) (Peer, error) {
 	h, err := n.port.askHello(ctx, "", address)
 	if err != nil {
@@ -85,7 +85,8 @@ func asUnreachable(err error) error {
 // helloLimit is the timeout for checking whether a member is up.
 const helloLimit = time.Second
 
-// Responding asks every member at its peer port and returns the ids of those that answer within one second, this node included.
+// Responding asks every member at the member's peer port, and returns the ids of the members that answer within one second, this
+// node included.
 func (n *Node) Responding(ctx context.Context) map[string]bool {
 	ctx, cancel := context.WithTimeout(ctx, helloLimit)
 	defer cancel()
@@ -136,7 +137,7 @@ func (n *Node) QuorumWithout(ctx context.Context, id string) (left Quorum, answe
 	return quorumOf(others, up), up[id]
 }
 
-// FindMember finds a member by its id, or by the name that the `names` function returns for it.
+// FindMember finds a member by its id, or by the name that the `names` function returns for that id.
 //
 // # Errors
 //

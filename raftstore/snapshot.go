@@ -20,9 +20,8 @@ import (
 //	chunks:   4 bytes length (1 to maxChunk), the bytes, 4 bytes sum
 //	end:      4 bytes zero, 8 bytes total length of the stream, 4 bytes sum
 //
-// Numbers are big endian. Each sum is the CRC32C of everything before it, so
-// that no byte reaches the state machine unchecked, no chunk can be missing or
-// swapped, and the last sum covers the whole snapshot.
+// Numbers are big endian. Each sum is the CRC32C of all preceding bytes. Thus no byte reaches the state machine unchecked, no chunk
+// can be missing or swapped, and the last sum covers the whole snapshot.
 const (
 	snapshotMagic   = "HFSNAP\r\n"
 	snapshotVersion = 1

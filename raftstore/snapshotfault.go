@@ -33,7 +33,7 @@ func (f *snapshotFault) Error() string {
 	return f.path + ": " + strings.TrimPrefix(f.err.Error(), ErrBadSnapshot.Error()+": ")
 }
 
-// Unwrap returns the cause, so that errors.Is can match it.
+// Unwrap returns the cause, so that errors.Is can match the cause.
 func (f *snapshotFault) Unwrap() error { return f.err }
 
 // explainStart adds the name of the damaged file and the position of the damage to err, the Raft library's startup error. That
@@ -93,7 +93,7 @@ func readSnapshotMeta(path string) (crc []byte, err error) {
 	return meta.CRC, nil
 }
 
-// checkSnapshotFile verifies a snapshot's state file by reading it to the end.
+// checkSnapshotFile verifies a snapshot's state file by reading the file to the end.
 func checkSnapshotFile(path string, crc []byte, clusterID string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -12,13 +12,13 @@ type Entry struct {
 	Term uint64
 	// Type identifies the kind of command in Payload. Zero is never used.
 	Type uint32
-	// Payload is the command, at most [MaxRarePayload] bytes. It must not be changed, and must be copied if it is kept after
-	// ApplyBatch returns.
+	// Payload is the command, at most [MaxRarePayload] bytes. The payload must not be changed, and must be copied if it is needed
+	// after ApplyBatch returns.
 	Payload []byte
 }
 
 // StateMachine is what the log is applied to. ApplyBatch, Snapshot and Restore are called from one goroutine at a time; only
-// [View.Write] runs concurrently with them.
+// [View.Write] runs concurrently with these methods.
 type StateMachine interface {
 	// ApplyBatch applies entries in order and returns one result for each,
 	// which [Future.Wait] hands to the proposer on the leader.
@@ -30,17 +30,16 @@ type StateMachine interface {
 	//
 	// # Errors
 	//
-	// A command that cannot be carried out must produce a result, never a panic. An error return halts the node: it is for an
-	// unknown command type or a broken invariant, where continuing would make this copy differ from the others.
+	// A command that cannot be carried out must produce a result, never a panic. An error return halts the node, and is meant for
+	// an unknown command type or a broken invariant, where continuing would make this copy differ from the others.
 	ApplyBatch(entries []Entry) ([]any, error)
 
 	// Snapshot captures an immutable view of the state.
 	//
 	// # Consistency
 	//
-	// The view holds what was applied when Snapshot was called, however long it
-	// lives. Snapshot takes O(key groups) time, since nothing is applied
-	// meanwhile; the bytes are written later by [View.Write].
+	// The view holds what was applied when Snapshot was called, no matter how long the view lives. Snapshot takes O(key groups)
+	// time, since nothing is applied meanwhile; the bytes are written later by [View.Write].
 	//
 	// # Errors
 	//
@@ -51,8 +50,8 @@ type StateMachine interface {
 	//
 	// # Consistency
 	//
-	// It builds the new state separately, and swaps it in only after r has returned io.EOF. The reader r returns a different error
-	// if the stream is cut short or damaged.
+	// Restore builds the new state separately, and switches to the new state only after r has returned io.EOF. The reader r returns
+	// a different error if the stream is cut short or damaged.
 	//
 	// # Errors
 	//
@@ -61,7 +60,7 @@ type StateMachine interface {
 }
 
 // Versioned is a state machine that knows the committed cluster version. The node stores the highest version on disk, and reports
-// it to its peers.
+// that version to peers.
 type Versioned interface {
 	// ClusterVersion returns the version as of the entries applied so far. The version never decreases.
 	ClusterVersion() uint32
@@ -69,9 +68,8 @@ type Versioned interface {
 
 // View is an immutable view of the state, taken by [StateMachine.Snapshot].
 type View interface {
-	// Write streams the view. It runs concurrently with ApplyBatch. The bytes
-	// are the state machine's own format; header and checksum are added around
-	// them. An error abandons the snapshot.
+	// Write streams the view. It runs concurrently with ApplyBatch. The bytes are the state machine's own format; the node adds a
+	// header and checksums. An error abandons the snapshot.
 	Write(w io.Writer) error
 	// Release is called exactly once, whether or not Write was called.
 	Release()

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// Store is a node of the replicated log together with the state it feeds.
+// Store is a node of the replicated log together with the state that the log's commands build.
 type Store struct {
 	*Node
 	fsm *fsm
@@ -43,7 +43,7 @@ func (s *Store) Submit(ctx context.Context, command []byte) Pending {
 	return Pending{s.Node.Propose(ctx, CommandType, command)}
 }
 
-// Wait returns the result of the command and its index. [Outcome] gives the class of an error.
+// Wait returns the command's result and log index. [Outcome] gives the class of an error.
 func (p Pending) Wait(ctx context.Context) (*internalv1.CommandResult, uint64, error) {
 	v, index, err := p.future.Wait(ctx)
 	if err != nil {
@@ -86,8 +86,7 @@ func (s *Store) Watch(jobID string) (changes <-chan struct{}, cancel func()) {
 	return s.fsm.hub.watch(jobID)
 }
 
-// StateHash returns the hash of the whole state at the index of a MarkHash
-// command, once this node has applied it.
+// StateHash returns the hash of the whole state at the index of a MarkHash command, once this node has applied that command.
 func (s *Store) StateHash(ctx context.Context, index uint64) (string, error) {
 	if err := s.WaitApplied(ctx, index); err != nil {
 		return "", err
@@ -95,8 +94,8 @@ func (s *Store) StateHash(ctx context.Context, index uint64) (string, error) {
 	return s.fsm.stateHash(ctx, index)
 }
 
-// RestoredIndex returns the index of the last command in the snapshot that this node last loaded, or 0 if it has replayed the whole
-// log.
+// RestoredIndex returns the index of the last command in the snapshot that this node last loaded, or 0 if the node has replayed the
+// whole log.
 func (s *Store) RestoredIndex() uint64 {
 	s.fsm.mu.RLock()
 	defer s.fsm.mu.RUnlock()

@@ -43,7 +43,7 @@ func (s dialOnly) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// Close implements net.Listener. The library calls it once.
+// Close implements net.Listener. The library calls Close once.
 func (s dialOnly) Close() error {
 	close(s.done)
 	return nil
@@ -51,8 +51,8 @@ func (s dialOnly) Close() error {
 
 // `transport` wraps Raft's network transport, and changes its behavior in eight ways.
 //
-// It drops the heartbeat handler: the library would call it concurrently with the main loop, and then a term can change while
-// entries are written (hashicorp/raft issue 695). Heartbeats wait for disk writes instead.
+// The transport drops the heartbeat handler. The library would call that handler concurrently with the main loop, so the term could
+// change while entries are written (hashicorp/raft issue 695). Heartbeats wait for disk writes instead.
 //
 // It embeds the target's id in the address, because the address is all that dialing receives. The handshake can then name the
 // intended node. The connection pool is keyed by that address, and hence also by id.
@@ -63,7 +63,7 @@ func (s dialOnly) Close() error {
 //
 // It keeps a message from committing entries that the message does not prove to match the leader's log; see boundCommit.
 //
-// It lets no message get so large that heartbeats wait for it; see boundEntries.
+// It limits the size of messages, so that heartbeats do not have to wait for a large message; see boundEntries.
 //
 // It sends agents few heartbeats, and voters fewer while the cluster is at rest; see skipBeat and holdBeat.
 //
@@ -157,9 +157,9 @@ func closeTransport(out *raft.NetworkTransport) {
 	out.CloseStreams()
 }
 
-// skipBeat reports whether a message can be dropped because it is a heartbeat to an agent that recently got one. The library sends
-// all followers a heartbeat ten times in a heartbeat timeout, and one more for each linearizable read. Nothing depends on an
-// agent's answer.
+// skipBeat reports whether a message can be dropped because the message is a heartbeat to an agent that has recently had a
+// heartbeat. The library sends all followers a heartbeat ten times in a heartbeat timeout, and one more for each linearizable read.
+// Nothing depends on an agent's answer.
 func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	if !isHeartbeat(args) || !t.port.book.isAgent(string(id)) {
 		return false
@@ -173,8 +173,8 @@ func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) 
 	return true
 }
 
-// holdBeat delays a heartbeat while the cluster is idle, so that only one is sent per t.resting interval. The intervals are aligned
-// for all followers, so the leader wakes up only once for all of them.
+// holdBeat delays a heartbeat while the cluster is idle, so that only one heartbeat is sent per t.resting interval. The intervals
+// are aligned for all followers, so the leader wakes up only once for all followers.
 func (t *transport) holdBeat(id raft.ServerID) {
 	t.mu.Lock()
 	previous := t.beaten[id]
@@ -226,9 +226,10 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 }
 
 // boundCommit limits a message's commit index to the last entry that the message proves to match (the Raft paper, figure 2: the
-// index of the last new entry). The library's follower limits it to the end of its own log instead. That is unsafe for a former
-// leader, whose log ends in uncommitted entries. If a message matches that log only up to a point before those entries, and the new
-// leader's commit index is past them, the former leader would apply entries that were never committed.
+// index of the last new entry). A follower in the library instead limits the commit index to the end of the follower's own log.
+// That is unsafe for a former leader, whose log ends in uncommitted entries. If a message matches that log only up to a point
+// before those entries, and the new leader's commit index is past them, the former leader would apply entries that were never
+// committed.
 func boundCommit(args *raft.AppendEntriesRequest) {
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 }
@@ -264,7 +265,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err == nil && resp.Success && resp.Term == args.Term {
 		t.acks.record(id, args.Term, sent)
 	} else {
-		t.lull.end() // the follower may have restarted, and then its pipeline is dead too
+		t.lull.end() // the follower may have restarted, and then the pipeline to that follower is dead too
 	}
 	return err
 }

@@ -14,13 +14,13 @@ const (
 	joinEvery = 200 * time.Millisecond
 	// joinPause is the pause between two rounds over all addresses.
 	joinPause = time.Second
-	// firstJoinTold is how long an agent waits before it logs that no node accepts it. joinTold is the interval at which it repeats
-	// that message.
+	// firstJoinTold is how long an agent tries to join before logging that no node has accepted it. joinTold is the interval at
+	// which that message is repeated.
 	firstJoinTold, joinTold = 2 * time.Second, 10 * time.Second
 )
 
-// keepJoined asks the cluster to add this agent when it starts, and again whenever it has been removed, for example after a long
-// silence.
+// keepJoined asks the cluster to add this agent. It asks at startup, and again whenever the agent has been removed, for example
+// after a long silence.
 func (s *Server) keepJoined(ctx context.Context) {
 	tick := time.NewTicker(joinEvery)
 	defer tick.Stop()
@@ -76,7 +76,8 @@ func (s *Server) join(ctx context.Context) string {
 	return strings.Join(tried, "; ")
 }
 
-// Leave removes this agent from its cluster, so that its membership is freed at once and the log need not be kept for it.
+// Leave removes this agent from its cluster, so that the agent's membership ends at once and the nodes need not keep log entries
+// for the agent.
 func (s *Server) Leave(ctx context.Context) {
 	s.stopJoining()
 	if s.node.Membership() != raftstore.IsMember {

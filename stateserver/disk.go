@@ -65,7 +65,7 @@ func (s *Server) newDiskGuard() *diskspace.Guard {
 	})
 }
 
-// openBackends opens the file store and the state backends of the node, if it has any.
+// openBackends opens the file store and the state backends of the node, if the node has any backends.
 func (s *Server) openBackends() (err error) {
 	cfg, d := s.cfg, &s.disk
 	if cfg.Backends == nil {
@@ -87,8 +87,8 @@ func (s *Server) jobRuns(job string) (runs bool) {
 	return runs
 }
 
-// watchDisk measures the files of jobs, warns when they near their allowance, and suspends the job that does not fit.
-// It runs until ctx ends.
+// watchDisk measures the disk space that the files of jobs use. It warns when the usage nears the allowance, and suspends the job
+// that does not fit. It runs until ctx ends.
 func (s *Server) watchDisk(ctx context.Context) {
 	if s.disk.guard == nil {
 		return

@@ -45,7 +45,7 @@ func (c flowCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, f := range all {
 		of := subtask{names[f.JobID], f.Operator, strconv.Itoa(int(f.Index))}
 		if seen[of] {
-			continue // while a job ends and its successor begins, streams of both may be here
+			continue // while a job ends and its successor begins, streams of both jobs may be here
 		}
 		seen[of] = true
 		collectUserCode(ch, of.job, of.index, f)

@@ -56,7 +56,7 @@ func (s *Server) silence() (time.Duration, bool) {
 	return time.Since(*since), true
 }
 
-// Alive returns nil if the process is healthy, or the reason why it should be restarted.
+// Alive returns nil if the process is healthy, or the reason why the process should be restarted.
 func (s *Server) Alive() error {
 	if s.node.Stats().Halted {
 		return errors.New("this node has stopped applying the log, because its state would differ from that of the other nodes; the node's log messages give the reason")
@@ -67,15 +67,15 @@ func (s *Server) Alive() error {
 // startPatience is how long a node that has just started may take to find an existing leader.
 const startPatience = 5 * time.Second
 
-// AwaitsOthers reports whether this node has been without a leader since it started, for so long that the other nodes are probably
-// down.
+// AwaitsOthers reports whether this node has been without a leader ever since startup, for so long that the other nodes are
+// probably down.
 func (s *Server) AwaitsOthers() bool {
 	since, leaderless := s.silence()
 	return leaderless && !s.led.Load() && since > startPatience && s.Alive() == nil && s.ctx.Err() == nil && !s.sessions.IsDraining() && s.node.Membership() == raftstore.IsMember
 }
 
-// Ready returns nil if this node belongs to a cluster, knows its leader and keeps up with it. Otherwise it returns the reason why the node
-// should get no work.
+// Ready returns nil if this node belongs to a cluster, knows the leader and keeps up with the leader's log. Otherwise Ready returns
+// the reason why the node should get no work.
 func (s *Server) Ready() error {
 	if err := s.Alive(); err != nil {
 		return err
@@ -112,8 +112,8 @@ func (s *Server) Ready() error {
 	return nil
 }
 
-// cutOff reports whether this node has had no leader for half the session timeout. Such a node can do nothing for its workers. They
-// should resume on another node before a leader reassigns their subtasks.
+// cutOff reports whether this node has had no leader for half the session timeout. Such a node can do nothing for its workers. The
+// workers should resume on another node before a leader reassigns their subtasks.
 func (s *Server) cutOff() bool {
 	since := s.leaderless.Load()
 	return since != nil && time.Since(*since) > s.cfg.SessionTimeout/2
@@ -149,7 +149,7 @@ func (s *Server) watchHealth(ctx context.Context) {
 }
 
 // catchUpWait is how long a stream waits for a newly started node to catch up. If all nodes are starting, this is usually long
-// enough. If other nodes are already serving, the client is better off trying one of them.
+// enough. If other nodes are already serving, the client is better off trying one of those nodes.
 const catchUpWait = 200 * time.Millisecond
 
 // catchUp waits until this node has caught up.
@@ -159,8 +159,8 @@ func (s *Server) catchUp(ctx context.Context) {
 	}
 }
 
-// awaitCaughtUp waits briefly for this node to catch up, and returns an error if it has not. Until then the node can neither resume
-// nor assign an attempt, whereas another node can.
+// awaitCaughtUp waits briefly for this node to catch up, and returns an error if the node does not. Until then the node can neither
+// resume nor assign an attempt, whereas another node can.
 func (s *Server) awaitCaughtUp(ctx context.Context) *holdfastv1.Error {
 	t := time.NewTimer(catchUpWait)
 	defer t.Stop()

@@ -18,8 +18,8 @@ const (
 	// membershipTick is how often a node checks whether it is still a member. A member that knows a leader checks only
 	// every settledTick, and when the leader changes.
 	membershipTick, settledTick = 100 * time.Millisecond, 500 * time.Millisecond
-	// leaderlessDoubt is how long a node without a leader waits before it asks others whether it was removed. A node that was down
-	// during its removal was never told.
+	// leaderlessDoubt is how long a node without a leader waits before asking other nodes whether it was removed from the cluster.
+	// A node that was down during its removal was never notified.
 	leaderlessDoubt = time.Second
 )
 

@@ -98,7 +98,7 @@ func (s *Server) measureLog() {
 }
 
 // warnOfMemory warns when the budget is nearly used up, naming the job that uses the most memory. It logs the warning once, and
-// reports it to the leader for `holdfast describe`.
+// reports the warning to the leader for `holdfast describe`.
 func (s *Server) warnOfMemory() {
 	b := s.cfg.Memory
 	if !b.Tight() {

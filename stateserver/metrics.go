@@ -50,7 +50,7 @@ func newFrameCounters(kind protoreflect.OneofDescriptor, frames, bytes *promethe
 	return c
 }
 
-// count records a message and its size on the wire. A message of an unknown kind is not counted; such a message ends its stream.
+// count records a message and its size on the wire. A message of an unknown kind is not counted; such a message ends the stream.
 func (c frameCounters) count(m protoreflect.ProtoMessage, bytes int) {
 	f := m.ProtoReflect().WhichOneof(c.kind)
 	if f == nil {
@@ -138,7 +138,7 @@ func (c serverCollector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // collectSources reports the progress of the jobs' sources. While a job ends and its successor starts, this node may have streams
-// of both.
+// of both jobs.
 func (c serverCollector) collectSources(ch chan<- prometheus.Metric) {
 	type source struct{ job, operator string }
 	records, failed, lags := map[source]uint64{}, map[source]uint64{}, map[source]uint64{}

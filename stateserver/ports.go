@@ -19,20 +19,20 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// Local returns an in-process connection to all public services of this node. Its calls are authorized like those on the client port, with the
-// credentials of access.WithCredentials.
+// Local returns an in-process connection to all public services of this node. Calls on the connection are authorized like calls on
+// the client port, with the credentials of access.WithCredentials.
 func (s *Server) Local() grpc.ClientConnInterface { return s.localConn }
 
 // Access returns the guard that authorizes the callers of this node.
 func (s *Server) Access() *access.Guard { return s.access }
 
-// Memory returns this node's memory budget, or nil if it has none.
+// Memory returns this node's memory budget, or nil if there is none.
 func (s *Server) Memory() *budget.Budget { return s.cfg.Memory }
 
 // Gate returns the gate that limits this node's memory for requests.
 func (s *Server) Gate() *intake.Gate { return s.gate }
 
-// ScreenREST returns an error unless the caller of a REST request is known. Refusals are counted in the same way as those of the
+// ScreenREST returns an error unless the caller of a REST request is known. Refusals are counted in the same way as refusals by the
 // gRPC services.
 func (s *Server) ScreenREST(ctx context.Context, c access.Credentials) error {
 	_, err := s.access.Identify(ctx, c)

@@ -82,10 +82,10 @@ type Config struct {
 	// Backends holds the state backends other than memory. It may be nil.
 	Backends *backend.Registry
 	// StateDir is where the backends keep working state on the node's disk, one subdirectory per backend. StateDir must not be
-	// shared, because it is removed at startup. StateCacheBytes limits the memory of each backend; 0 means no limit.
+	// shared, because the directory is removed at startup. StateCacheBytes limits the memory of each backend; 0 means no limit.
 	StateDir        string
 	StateCacheBytes int64
-	// StateDiskBytes limits the size of the files in StateDir. If 0, only the reserve for the Raft log limits them.
+	// StateDiskBytes limits the size of the files in StateDir. If 0, only the reserve for the Raft log limits the files.
 	StateDiskBytes int64
 	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
 	NoStandbyCopies bool
@@ -119,13 +119,13 @@ type Server struct {
 	// in this process's memory is lost.
 	incarnation string
 
-	// `sessions` holds the operator streams of this node. `operators` is the service that serves them.
+	// `sessions` holds the operator streams of this node. `operators` is the service that serves those streams.
 	sessions  *stream.Sessions
 	operators *stream.Service
 	// `directories` manages the jobs' directories in checkpoint storage. `states` manages the backends' working state on hosts.
 	directories *jobfiles.Directories
 	states      *hosting.States
-	// `spools` keeps output until a checkpoint covers it. `publishers` then writes that output to Kafka.
+	// `spools` keeps output until a checkpoint covers that output. `publishers` then writes that output to Kafka.
 	spools     *output.Spools
 	publishers *output.Publishers
 	// `exchange` moves records between subtasks.
@@ -153,13 +153,13 @@ type Server struct {
 	cancel                  context.CancelFunc
 	// stopJoining stops the keepJoined loop. It is called when an agent leaves the cluster.
 	stopJoining context.CancelFunc
-	// `leaderless` is the time since which this node has had no leader, or nil while it has one.
+	// `leaderless` is the time since which this node has had no leader, or nil while there is a leader.
 	leaderless atomic.Pointer[time.Time]
 	// `led` is set once the node has known a leader.
 	led atomic.Bool
 	// `streams` counts the open client streams.
 	streams atomic.Int64
-	// caughtUp is closed once this node has caught up with a leader since it started.
+	// caughtUp is closed once this node has caught up with a leader for the first time since starting.
 	caughtUp chan struct{}
 }
 
@@ -283,9 +283,9 @@ func (s *Server) serve(g *grpc.Server, lis net.Listener, port string) {
 // drainLeaderless is how long a stopping node waits for a checkpoint while no leader is known.
 const drainLeaderless = 500 * time.Millisecond
 
-// MoveAtCheckpoints asks every operator stream to move to another node, and waits until all have. If closing a stream would end its
-// attempt, the stream moves at a checkpoint, so that no record is processed twice. The wait ends early when ctx ends or there is no
-// leader.
+// MoveAtCheckpoints asks every operator stream to move to another node, and waits until all have moved. If closing a stream would
+// end its attempt, the stream moves at a checkpoint, so that no record is processed twice. The wait ends early when ctx ends or
+// there is no leader.
 func (s *Server) MoveAtCheckpoints(ctx context.Context) {
 	s.sessions.Drain()
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -303,8 +303,7 @@ func (s *Server) MoveAtCheckpoints(ctx context.Context) {
 	}
 }
 
-// Drain asks every operator stream to move to another node at once, and waits until they
-// have, or until ctx ends.
+// Drain asks every operator stream to move to another node at once, and waits until all streams have moved, or until ctx ends.
 func (s *Server) Drain(ctx context.Context) {
 	s.sessions.GoAway()
 	tick := time.NewTicker(10 * time.Millisecond)

@@ -12,12 +12,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// DialFor opens a connection for a program in the simple mode. ctx is the context of the program's stream or derives from it, and
-// the connection breaks when ctx ends. If `address` is empty, the connection leads to this node, which authorizes each call with
-// the permissions of that stream's caller.
+// DialFor opens a connection for a program in the simple mode. ctx is the context of the program's stream or derives from that
+// context, and the connection breaks when ctx ends. If `address` is empty, the connection leads to this node, which authorizes each
+// call with the permissions of that stream's caller.
 //
-// If `address` is another node's client address, the streams go to that node's peer port. That node does not check their
-// permissions, because this node has already admitted their slot and directed the slot to a subtask's state.
+// If `address` is another node's client address, the streams go to that node's peer port. That node does not check the streams'
+// permissions, because this node has already admitted the streams' slot and directed the slot to a subtask's state.
 func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	if address == "" || address == s.cfg.ClientAddress {
 		return s.localConn.DialFor(ctx, opts...)

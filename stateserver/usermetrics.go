@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/stream"
 )
 
-// In these metrics, names from user code appear only as label values, so they cannot be invalid or collide with another metric.
+// In these metrics, names from user code appear only as label values, so such names cannot be invalid or collide with another
+// metric.
 var (
 	functionLabels = []string{"job_name", "subtask", "operator", "function"}
 	userLabels     = slices.Concat(functionLabels, []string{"group", "name"})

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// AggregateFunction computes a result from any number of values, one value at a time. Only its accumulator is stored.
+// AggregateFunction computes a result from any number of values, one value at a time. Only the function's accumulator is stored.
 type AggregateFunction[IN, ACC, OUT any] interface {
 	// CreateAccumulator returns an accumulator that has seen no values.
 	CreateAccumulator() ACC
@@ -38,7 +38,7 @@ type AggregatingStateDescriptor[IN, ACC, OUT any] struct {
 }
 
 // AggregatingState aggregates the values added for the current key. Only the function that declared the state may use it, and only
-// while that function processes a record or a timer.
+// while processing a record or a timer.
 type AggregatingState[IN, ACC, OUT any] struct {
 	value *state.Accumulator[ACC]
 	fn    AggregateFunction[IN, ACC, OUT]

@@ -27,8 +27,8 @@ type AsyncOptions struct {
 // results in the order of the values. After an error or a timeout, the record counts as failed: see [RecordErrorAction]. After a
 // restart, fn is called again for the values since the last checkpoint.
 //
-// fn cannot use state, and should return when its context ends. On a keyed stream, all values of a key go to the same subtask,
-// which helps [Cached]. The operator starts a new chain, so IN must be a type that can be sent between subtasks: see
+// fn cannot use state, and should return when the context passed to fn ends. On a keyed stream, all values of a key go to the same
+// subtask, which helps [Cached]. The operator starts a new chain, so IN must be a type that can be sent between subtasks: see
 // [DataStream.Returns].
 func MapAsync[IN, OUT any](s Stream[IN], uid string, fn func(context.Context, IN) (OUT, error), o AsyncOptions) *DataStream[OUT] {
 	if fn == nil || o.Capacity < 0 || o.Timeout < 0 || o.Retries < 0 || o.Backoff < 0 {

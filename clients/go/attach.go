@@ -20,7 +20,7 @@ type Attached struct{ job *job.Attached }
 //	err := job.Execute(ctx)
 //
 // This program's environment is used only to connect to the cluster. The job's settings and checkpoints come from the program that
-// submits it.
+// submits the job.
 func (e *StreamExecutionEnvironment) Attach(job string) *Attached {
 	return &Attached{e.job.AttachTo(job)}
 }
@@ -53,8 +53,8 @@ func AttachProcess[K Key, IN, OUT any](job *Attached, uid string, fn KeyedProces
 	})
 }
 
-// Execute waits until the job exists and declares the attached operators, then runs their functions. It returns nil when the job
-// has FINISHED, and keeps running when a new release of the job's program takes over.
+// Execute waits until the job exists and declares the attached operators, then runs their functions. Execute returns nil when the
+// job has FINISHED, and keeps running when a new release of the job's program takes over.
 //
 // Signals, the end of ctx and errors are handled as in [StreamExecutionEnvironment.Execute]. Execute also returns a [*StatusError]
 // if the job declares an operator with different types.

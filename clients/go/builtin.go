@@ -21,7 +21,7 @@ type builtIn[T, OUT any] struct {
 	codec statecodec.Codec[T]
 }
 
-// addBuiltIn adds a built-in operator between two functions that encode and decode its records.
+// addBuiltIn adds a built-in operator between two functions that encode and decode the operator's records.
 func addBuiltIn[K, T, OUT any](s *chain.KeyedStream[K, T], uid string, call *builtIn[T, OUT]) *DataStream[OUT] {
 	g := s.Base.Graph
 	if codec, err := statecodec.New[T](); err == nil { // Open reports the error

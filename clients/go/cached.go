@@ -13,7 +13,7 @@ import (
 // used, and each result expires after ttl. Concurrent calls for one key share one call of `load`. Errors are not cached. Call the
 // returned function from the function passed to [MapAsync].
 //
-// The cache belongs to the process and is not state. Callers share its values, so they must not modify them.
+// The cache belongs to the process and is not state. The cached values are shared between callers and must not be modified.
 func Cached[K comparable, V any](load func(context.Context, K) (V, error), size int, ttl time.Duration) func(context.Context, K) (V, error) {
 	return (&cache[K, V]{load: load, size: max(size, 0), ttl: ttl, byKey: map[K]*list.Element{}}).get
 }
@@ -23,7 +23,7 @@ type cache[K comparable, V any] struct {
 	size int
 	ttl  time.Duration
 
-	// mu guards the entries. byUse orders them by last use, most recent first.
+	// mu guards the entries. byUse orders the entries by last use, most recent first.
 	mu    sync.Mutex
 	byKey map[K]*list.Element
 	byUse list.List

@@ -61,7 +61,7 @@ func (e *StreamExecutionEnvironment) SetExternalizedCheckpointRetention(r Extern
 }
 
 // EnableIncrementalCheckpoints sets whether a checkpoint writes only the changes since the previous one, if the state backend
-// supports that. It is on by default for jobs with a checkpoint directory.
+// supports that. Incremental checkpoints are on by default for jobs with a checkpoint directory.
 func (e *StreamExecutionEnvironment) EnableIncrementalCheckpoints(on bool) {
 	e.job.Checkpoint.Incremental, e.job.IncrementalSet = on, true
 }

@@ -15,7 +15,7 @@ type KeyedCoProcessFunction[K Key, IN1, IN2, OUT any] interface {
 }
 
 // KeyedBroadcastProcessFunction processes a keyed stream together with a broadcast stream, which every subtask receives in full.
-// Broadcast values have no key. They typically update a [BroadcastState], which the function reads for values of any key.
+// Broadcast values have no key. These values typically update a [BroadcastState], which the function reads for values of any key.
 type KeyedBroadcastProcessFunction[K Key, IN, BROADCAST, OUT any] interface {
 	ProcessElement(value IN, key K, out Collector[OUT]) error
 	ProcessBroadcastElement(value BROADCAST, out Collector[OUT]) error
@@ -45,8 +45,8 @@ func CoProcess[K Key, IN1, IN2, OUT any](first *KeyedStream[K, IN1], second *Key
 	})}
 }
 
-// BroadcastProcess applies one function to a keyed stream and to a second stream, which it broadcasts to every subtask. The
-// function can set timers if it implements [TimerFunction]. See [Map] for how functions are run.
+// BroadcastProcess applies one function to a keyed stream and to a second stream, which is broadcast to every subtask. The function
+// can set timers if it implements [TimerFunction]. See [Map] for how functions are run.
 func BroadcastProcess[K Key, IN, BROADCAST, OUT any](keyed *KeyedStream[K, IN], broadcast *DataStream[BROADCAST], uid string, fn KeyedBroadcastProcessFunction[K, IN, BROADCAST, OUT]) *DataStream[OUT] {
 	return &DataStream[OUT]{chain.Connect(keyed.input(), Broadcast(broadcast).input(), uid, "KeyedBroadcastProcess", fn, func(fn KeyedBroadcastProcessFunction[K, IN, BROADCAST, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN, BROADCAST] {
 		return chain.CoHandler[IN, BROADCAST]{

@@ -47,9 +47,9 @@ func (b Committed[T]) Reject(i int, reason string) {
 	}
 }
 
-// SinkCommitted calls the function `write` with each batch of the stream's values once their checkpoint has completed. One process of
-// the job gets all batches, one at a time and in order. A batch is redelivered until that function returns nil, and may be
-// redelivered after a crash, so a target that recognizes [Committed.ID] gets each value exactly once.
+// SinkCommitted passes the stream's values to `write` in batches, each after the checkpoint that covers the batch has completed.
+// One process of the job gets all batches, one at a time and in order. A batch is redelivered until `write` returns nil, and may
+// also be redelivered after a crash. To get each value exactly once, the target must recognize repeated batches by [Committed.ID].
 //
 // The cluster stores the values in the encoding of [ToRow], so `write` receives only their exported fields. The job takes a
 // checkpoint every 10 seconds unless it sets an interval.

@@ -14,8 +14,8 @@ import (
 )
 
 // CursorSource reads any system that can continue from a cursor, such as a paginated API or a table with increasing ids. A
-// checkpoint includes all values of a page together with its cursor, or neither. Each value therefore counts exactly once, provided
-// that reading from a cursor again returns the values after it.
+// checkpoint includes either a whole page and the page's cursor, or neither. Each value therefore counts exactly once, provided
+// that reading from the same cursor again returns the values that follow that cursor.
 type CursorSource[T any] struct {
 	// Read returns the values after a cursor, which is empty at the beginning. `limit` is the preferred maximum number of values.
 	// Calls for different splits may be concurrent. An error restarts the job.
@@ -23,7 +23,8 @@ type CursorSource[T any] struct {
 	// Splits returns the names of the parts that can be read independently. It must return 1 to 1,000 names of up to 128 bytes
 	// each. After an error, Splits is called again. If Splits is nil, there is one split, named "all".
 	Splits func(ctx context.Context) ([]string, error)
-	// DiscoveryInterval is how often Splits is called to find new splits. If it is 0, the source ends when all splits have ended.
+	// DiscoveryInterval is how often Splits is called to find new splits. If the interval is 0, the source ends when all splits
+	// have ended.
 	DiscoveryInterval time.Duration
 }
 
@@ -41,7 +42,7 @@ type Page[T any] struct {
 }
 
 // FromCursorSource returns the stream of the values that src reads. T must be a type that can be sent between subtasks without a
-// serializer: see [DataStream.Returns]. The values have no timestamps until [AssignTimestampsAndWatermarks] assigns them.
+// serializer: see [DataStream.Returns]. The values have no timestamps until [AssignTimestampsAndWatermarks] is applied.
 //
 // The job takes a checkpoint every 10 seconds unless it sets an interval.
 func FromCursorSource[T any](env *StreamExecutionEnvironment, uid string, src CursorSource[T]) *DataStream[T] {

@@ -12,7 +12,8 @@
 //	}).Print()
 //	err := env.Execute(ctx, "word-count")
 //
-// Names follow Apache Flink. Every operator has a uid, such as "count", under which its state is found again after a restart or an upgrade.
+// Names follow Apache Flink. Every operator has a uid, such as "count", which identifies the operator's state after a restart or an
+// upgrade.
 //
 // # Jobs
 //
@@ -56,11 +57,11 @@
 //
 // # Tests
 //
-// The package holdfasttest runs operators without a cluster. The examples on this page use it, and need no cluster either.
+// The package holdfasttest runs operators without a cluster. The examples on this page use that package.
 //
 // # Sharing values
 //
-// Within a chain of operators, values are passed as Go passes them: a struct is copied, but the data behind its pointers, slices and maps is shared
-// with the next function and with other branches. So do not change a value after you have emitted it, and copy a value before you change it in a
-// stream that branches. State, windows and joins keep serialized copies.
+// Within a chain of operators, values are passed like the arguments of a Go function: a struct is copied, but the data behind its
+// pointers, slices and maps is shared with the next function and with other branches. So do not change a value after you have
+// emitted it, and in a stream that branches, copy a value before you change it. State, windows and joins keep serialized copies.
 package holdfast

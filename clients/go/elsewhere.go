@@ -42,7 +42,8 @@ func (timersDescriptor) declaration() (*holdfastv1.StateDescriptor, error) { ret
 // WithTimers allows the function in the other program to set timers. Pass it to [Elsewhere] with the state descriptors.
 func WithTimers() StateDescriptor { return timersDescriptor{} }
 
-// Elsewhere sends each value to a function in another program, written in any language, and returns the stream of its results:
+// Elsewhere sends each value to a function in another program, written in any language, and returns the stream of the function's
+// results:
 //
 //	scores := holdfast.Elsewhere[Score](holdfast.KeyBy(payments, Account), "scorer")
 //

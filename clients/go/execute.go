@@ -36,15 +36,15 @@ type StatusError struct {
 func (e *StatusError) Error() string { return (*slot.FatalError)(e).Error() }
 
 // Execute submits the job, or joins it if it is already running, and runs the subtasks that the cluster assigns to this process.
-// It returns nil when the job has FINISHED.
+// Execute returns nil when the job has FINISHED.
 //
 // HOLDFAST_JOB_NAME, if set, overrides `name`. On SIGINT, SIGTERM or the end of ctx, Execute finishes processing the current record
 // and returns. The job stays in the cluster and waits for another process.
 //
 // # Errors
 //
-// Execute returns a [*JobError] if the job ended without finishing, a [*StatusError] if a node refused it, and ctx.Err() if the
-// program was told to stop. Any other error means that the program cannot run as it is written or configured.
+// Execute returns a [*JobError] if the job ended without finishing, a [*StatusError] if a node refused the job, and ctx.Err() if
+// the program was told to stop. Any other error means that the program cannot run as it is written or configured.
 func (e *StreamExecutionEnvironment) Execute(ctx context.Context, name string) error {
 	return publicError(e.job.Execute(ctx, name))
 }

@@ -12,9 +12,10 @@ import (
 // Final delays each value until the value can no longer change, and then emits it once. Put Final before anything that acts on the
 // result of a window or a join, such as an alert.
 //
-// A result is provisional while records may still arrive that change it, for example because the clock has closed its window during
-// a pause. Final holds such a value for as long as necessary, and drops it if it is withdrawn. At the end of the input, Final emits
-// all remaining values. It stores the delayed values as state: [ValueStateDescriptor] lists the types that T may be.
+// A result is provisional as long as later records may still change it. This happens, for example, when the clock closes a window
+// during a pause in the input. Final holds such a value for as long as necessary, and drops any value that is withdrawn. At the end
+// of the input, Final emits all remaining values. Final stores the delayed values as state: [ValueStateDescriptor] lists the types
+// that T may be.
 func Final[T any](s *DataStream[T], uid string) *DataStream[T] { return FinalWithin(s, uid, 0) }
 
 // FinalWithin is like [Final], but holds a value for at most longestWait. If the result changes after that, its new version is

@@ -69,8 +69,8 @@ func (f CoProcessFuncs[K, IN1, IN2, OUT]) ProcessElement2(value IN2, key K, out 
 	return f.Second(value, key, out)
 }
 
-// MapWithState calls fn with each value and the state of its key, and then stores the state as fn modified it. The state of a new
-// key is the zero value of S, and a state that is set to the zero value is deleted.
+// MapWithState calls fn with each value and the state of the value's key, and then stores the state as fn modified it. The state of
+// a new key is the zero value of S, and a state that is set to the zero value is deleted.
 //
 // The state is a [ValueState] named "state". For several states, a time to live or timers, write a [RichFunction].
 func MapWithState[K Key, IN, S, OUT any](s *KeyedStream[K, IN], uid string, fn func(value IN, state *S) (OUT, error)) *DataStream[OUT] {

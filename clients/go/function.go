@@ -17,8 +17,8 @@ type Deserializer[T any] func(Record) (T, error)
 // SimpleStringSchema is a [Deserializer] that returns the record's value as a string. A null value becomes an empty string.
 func SimpleStringSchema(r Record) (string, error) { return string(r.Value), nil }
 
-// SimpleBytesSchema is a [Deserializer] that returns the record's value without copying it. Functions may read the bytes until they
-// return, and must copy any that they keep. A null value becomes nil.
+// SimpleBytesSchema is a [Deserializer] that returns the record's value without copying it. A function may read the bytes only
+// until it returns, and must copy any bytes that it keeps. A null value becomes nil.
 func SimpleBytesSchema(r Record) ([]byte, error) { return r.Value, nil }
 
 // Collector receives the values that a function emits.
@@ -74,9 +74,9 @@ type RuntimeContext interface {
 	Logger() *slog.Logger
 	// MetricGroup returns the group for the function's own metrics.
 	MetricGroup() MetricGroup
-	// Context returns the context to pass to calls of other services. It is cancelled when the attempt ends, for example
-	// because the job was cancelled or the process is stopping. The current record is then not counted as failed: the next
-	// attempt processes it again.
+	// Context returns the context to pass to calls of other services. It is cancelled when the attempt ends, for example because
+	// the job was cancelled or the process is stopping. The current record is then not counted as failed: the next attempt
+	// processes the record again.
 	Context() context.Context
 	// TimerService gives access to time and timers. Calling it in Open turns on event time for the job.
 	TimerService() *TimerService

@@ -18,8 +18,8 @@ func InnerJoin[L, R, OUT any](join func(left L, right R) (OUT, error)) JoinFunct
 	return f
 }
 
-// LeftJoin returns a JoinFunction that calls the function `join` for each matching pair. For a left value without a match, it calls
-// that function with a nil right value once no match can arrive anymore.
+// LeftJoin returns a JoinFunction that calls the function `join` for each matching pair. For a left value without a match, `join`
+// is called with a nil right value, once no match can arrive anymore.
 func LeftJoin[L, R, OUT any](join func(left L, right *R) (OUT, error)) JoinFunction[L, R, OUT] {
 	return JoinFunction[L, R, OUT]{window.Pairing[L, R, OUT]{Join: join, LeftOuter: true}}
 }
@@ -36,7 +36,7 @@ func WindowJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStrea
 type Interval struct{ Lower, Upper time.Duration }
 
 // IntervalJoin matches values that have the same key and whose timestamps differ by no more than the interval allows. A pair is
-// emitted as soon as both values have arrived. Each value is stored until no match for it can arrive anymore.
+// emitted as soon as both values have arrived. Each value is stored for as long as a match may still arrive.
 func IntervalJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStream[K, R], uid string, interval Interval, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	fn := window.NewIntervalJoin[K](left.keyed.Base.Graph, uid, interval.Lower, interval.Upper, join.pair)
 	return &DataStream[OUT]{window.AddJoin(left.keyed, right.keyed, uid, join.pair.Join == nil, fn)}
@@ -56,8 +56,8 @@ func TableJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStream[
 }
 
 // TableJoinAsOf matches each value with the row that was current for its key at the value's timestamp. The value waits until the
-// watermark shows that no earlier row can arrive. The newest row of each key is stored, and older rows for as long as a value may
-// need them.
+// watermark shows that no earlier row can arrive. The newest row of each key is always stored. An older row is stored for as long
+// as a value may need it.
 func TableJoinAsOf[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStream[TableRow[K, R]], uid string, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	return joinTable(left, table, uid, true, join)
 }

@@ -11,8 +11,9 @@ import (
 //
 //	orders := holdfast.FromSource(env, "orders", source, holdfast.JSON[Order])
 //
-// It returns the same values and errors as json.Unmarshal, several times faster. Struct tags and UnmarshalJSON methods apply as usual.
-// A record without a value, such as a tombstone, is an error; to accept those, check the value in your own deserializer before you call JSON.
+// JSON returns the same values and errors as json.Unmarshal, several times faster. Struct tags and UnmarshalJSON methods apply as
+// usual. A record without a value, such as a tombstone, is an error; to accept such records, check the value in your own
+// deserializer before you call JSON.
 func JSON[T any](r Record) (v T, err error) {
 	if len(r.Value) == 0 {
 		return v, errors.New("expected JSON, but the record has no value; if the topic has tombstones, handle them in your own deserializer")

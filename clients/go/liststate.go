@@ -15,8 +15,8 @@ type ListStateDescriptor[T any] struct {
 	TTL StateTTLConfig
 }
 
-// ListState is the list of the current key. Only the function that declared the state may use it, and only while that function
-// processes a record or a timer. Adding elements does not fetch the list from the node.
+// ListState is the list of the current key. Only the function that declared the state may use it, and only while processing a
+// record or a timer. Adding elements does not fetch the list from the node.
 type ListState[T any] struct{ state *state.List[T] }
 
 // GetListState declares a list state and returns it. Call it in Open, with the same descriptor every time.
@@ -37,7 +37,7 @@ func (s *ListState[T]) Add(v T) error { return s.state.AddAll(v) }
 // AddAll appends elements to the list.
 func (s *ListState[T]) AddAll(values ...T) error { return s.state.AddAll(values...) }
 
-// Update replaces the whole list. An empty slice clears it.
+// Update replaces the whole list. An empty slice clears the list.
 func (s *ListState[T]) Update(values []T) error { return s.state.Update(values) }
 
 // Clear removes the list of the current key.

@@ -19,8 +19,8 @@ type MapStateDescriptor[K Key, V any] struct {
 	TTL StateTTLConfig
 }
 
-// MapState is the map of the stream's current key. Only the function that declared the state may use it, and only while that
-// function processes a record or a timer. Putting and removing entries does not fetch the map from the node.
+// MapState is the map of the stream's current key. Only the function that declared the state may use it, and only while processing
+// a record or a timer. Putting and removing entries does not fetch the map from the node.
 type MapState[K Key, V any] struct{ state *state.Map[K, V] }
 
 // GetMapState declares a map state and returns it. Call it in Open, with the same descriptor every time.
@@ -61,7 +61,7 @@ func (s *MapState[K, V]) Clear() error { return s.state.Clear() }
 func (s *MapState[K, V]) IsEmpty() (bool, error) { return s.state.IsEmpty() }
 
 // Entries iterates over the map's current entries, in the order of the encoded keys. A large map is fetched page by page during the
-// iteration, so finish iterating before the function returns.
+// iteration, so finish iterating before the operator's function returns.
 func (s *MapState[K, V]) Entries() (iter.Seq2[K, V], error) { return s.state.Entries() }
 
 // Keys iterates over the keys of the map, like [MapState.Entries].
@@ -92,7 +92,7 @@ func (d MapStateDescriptor[K, V]) spec() state.Spec[V] {
 
 // Prefetch speeds up reads from large maps by fetching the entries for many stream values together. Given a stream value, `entry`
 // must return the map key that the operator's function will read. `entry` must have no side effects. Prefetch does not change
-// results. Call it in Open.
+// results. Call Prefetch in Open.
 func Prefetch[IN any, K Key, V any](s *MapState[K, V], entry func(v IN) K) {
 	s.state.Prefetch(func(v any) (key K, ok bool) {
 		in, ok := v.(IN)

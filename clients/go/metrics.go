@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 )
 
-// MetricGroup creates the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in `holdfast
-// metrics`, and start from zero in each attempt. Asking for a name again returns the same metric. Groups and metrics are safe for
-// concurrent use.
+// MetricGroup creates the metrics of a function. The metrics appear on the nodes' Prometheus endpoint, in the console and in
+// `holdfast metrics`, and start from zero in each attempt. Asking for a name again returns the same metric. Groups and metrics are
+// safe for concurrent use.
 //
 // A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Additional metrics cause a warning, and are not
 // reported.
@@ -42,8 +42,8 @@ func (g MetricGroup) name(name string) probe.Name {
 // Counter returns the counter with the given name.
 func (g MetricGroup) Counter(name string) Counter { return Counter{g.registry.Counter(g.name(name))} }
 
-// Gauge registers a gauge that reports the result of the function `value`. That function is called about twice a second between two
-// records, so it may read the function's fields, but no keyed state.
+// Gauge registers a gauge that reports the result of the function `value`. `value` is called about twice a second, between two
+// records. It may therefore read the fields of the operator's function, but no keyed state.
 func (g MetricGroup) Gauge(name string, value func() float64) { g.registry.Gauge(g.name(name), value) }
 
 // Histogram returns a histogram whose buckets have the given upper bounds. The default bounds are 0.001, 0.002, 0.005, 0.01 and so

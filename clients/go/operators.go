@@ -13,9 +13,9 @@ import (
 //
 //	unique := holdfast.Distinct(holdfast.KeyBy(events, Event.ID), "unique", 24*time.Hour)
 //
-// Even a dropped value restarts the ttl of its key. Values that are not dropped are emitted when the watermark reaches their time,
-// so the earliest value wins, whatever the order of arrival. Values are stored as state: [ValueStateDescriptor] lists the types
-// that T may be.
+// Even a dropped value restarts the ttl of its key. Values that are not dropped are emitted when the watermark reaches their
+// timestamps, so the earliest value wins, whatever the order of arrival. Values are stored as state: [ValueStateDescriptor] lists
+// the types that T may be.
 func Distinct[K Key, T any](s *KeyedStream[K, T], uid string, ttl time.Duration) *DataStream[T] {
 	return addBuiltIn(s.keyed, uid, &builtIn[T, T]{
 		spec:   builtin.Spec{Name: "distinct", Properties: map[string]string{"ttl-ms": strconv.FormatInt(ttl.Milliseconds(), 10)}},
@@ -23,8 +23,8 @@ func Distinct[K Key, T any](s *KeyedStream[K, T], uid string, ttl time.Duration)
 	})
 }
 
-// SortOrder is a field by which [Top] sorts values, with its direction. A field may be a number, a string, a time.Time or a bool, a pointer to
-// one of these, or a null type of database/sql. Nulls come last in either direction.
+// SortOrder specifies a field by which [Top] sorts values, and the sort direction. A field may be a number, a string, a time.Time
+// or a bool, a pointer to one of these, or a null type of database/sql. Nulls come last in either direction.
 type SortOrder[T any] struct {
 	direction string
 	field     func(T) any

@@ -5,11 +5,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CheckpointedFunction is an optional interface for any function. SnapshotState is the place to copy the function's fields into
-// its operator state. It is called for each checkpoint, between two records and before the operator state is saved. At the end of
-// a bounded source it is called with the id 0. An error declines the checkpoint.
+// CheckpointedFunction is an optional interface for any function. SnapshotState is the place to copy the function's fields into its
+// operator state. SnapshotState is called for each checkpoint, between two records and before the operator state is saved. At the
+// end of a bounded source, SnapshotState is called with the id 0. An error declines the checkpoint.
 //
-// Open takes the role of Flink's initializeState: operator state is already restored when the call that declares it returns.
+// Open takes the role of Flink's initializeState: operator state is already restored when the call that declares the state returns.
 type CheckpointedFunction interface {
 	SnapshotState(checkpointID uint64) error
 }
@@ -25,7 +25,7 @@ type OperatorListStateDescriptor[T any] struct {
 	Migrations []Migration[T]
 }
 
-// OperatorListState is a list that belongs to a subtask. It lives in the program's memory and is written in full with each
+// OperatorListState is a list that belongs to a subtask. The list lives in the program's memory and is written in full with each
 // checkpoint, so keep it small. A subtask's operator states may total at most 128 KiB with the memory backend and 2 MiB with other
 // backends. Above that limit, the checkpoint is declined. Operator state requires checkpoints.
 //
@@ -63,7 +63,7 @@ func (s *OperatorListState[T]) Add(v T) error { return s.AddAll(v) }
 // AddAll appends elements to the list.
 func (s *OperatorListState[T]) AddAll(values ...T) error { return s.state.AddAll(values...) }
 
-// Update replaces the whole list. An empty slice clears it.
+// Update replaces the whole list. An empty slice clears the list.
 func (s *OperatorListState[T]) Update(values []T) error { return s.state.Update(values) }
 
 // Clear removes all elements.

@@ -16,7 +16,7 @@ type TypeSerializer[T any] interface {
 }
 
 // Returns sets how the values of this stream are encoded when they are sent to other subtasks. By default the encoding is derived
-// from their type and preserves every value exactly. Execute refuses types for which that is impossible: channels, functions,
+// from the values' type and preserves every value exactly. Execute refuses types for which that is impossible: channels, functions,
 // interfaces and structs with unexported fields.
 func (s *DataStream[T]) Returns(serializer TypeSerializer[T]) *DataStream[T] {
 	s.stream.Returns(serializer)
@@ -37,8 +37,8 @@ func (s *DataStream[T]) SetMaxParallelism(n int) *DataStream[T] {
 	return s
 }
 
-// StartNewChain makes the operator that produces this stream the first of a new chain. Its subtasks then run concurrently with the
-// upstream operators, and receive their values through the nodes.
+// StartNewChain makes the operator that produces this stream the first of a new chain. The operator's subtasks then run
+// concurrently with the upstream operators, and receive values through the nodes.
 func (s *DataStream[T]) StartNewChain() *DataStream[T] {
 	s.stream.StartNewChain()
 	return s

@@ -38,8 +38,8 @@ type ReducingStateDescriptor[T any] struct {
 	TTL StateTTLConfig
 }
 
-// ReducingState combines the values added for the current key. Only the function that declared the state may use it, and only
-// while that function processes a record or a timer.
+// ReducingState combines the values added for the current key. Only the function that declared the state may use it, and only while
+// processing a record or a timer.
 type ReducingState[T any] struct {
 	value *state.Accumulator[T]
 	fn    ReduceFunction[T]

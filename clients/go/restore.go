@@ -9,7 +9,7 @@ type ClaimMode int
 const (
 	// NoClaim leaves the files to the user. The job never deletes them.
 	NoClaim ClaimMode = iota
-	// Claim gives the files to the job, which deletes them once newer checkpoints have replaced them.
+	// Claim gives the files to the job, which deletes the files once newer checkpoints have replaced them.
 	Claim
 )
 
@@ -23,7 +23,7 @@ const (
 	// refused.
 	TakeOverEnded OutputMode = iota
 	// TakeOver declares that the old job has ended, and closes its sinks. The old job's unpublished output from before the snapshot
-	// is published once, and its later output is dropped.
+	// is published once, and that job's later output is dropped.
 	TakeOver
 	// Fork lets the old job continue. The snapshot's unpublished output is still published only once, by one of the two jobs.
 	Fork

@@ -26,7 +26,7 @@ func FromRow[T any](r Record) (v T, err error) {
 
 // ToRow is the [Serializer] for files, PostgreSQL, and Kafka topics with a format. It works like [JSONSerializer], but also writes
 // NaN and the infinities, writes sql.NullString and similar types as their value or null, and lets the sink tell bytes from text. A
-// field that is left out takes its column's default in an insert, and leaves its column unchanged in an upsert.
+// field that is left out gets the column's default in an insert, and leaves the column unchanged in an upsert.
 func ToRow[T any](value T, r *sink.Record) (err error) {
 	r.Value, err = rowcodec.Append(r.Value, value)
 	return err
@@ -40,7 +40,7 @@ func ToDelete[K any](key K, r *sink.Record) (err error) {
 }
 
 // Optional is a field of a row that may be absent, which differs from null. Debezium leaves out large values that an update has not
-// changed. Give the field the option omitzero, so that it stays absent:
+// changed. Give the field the option omitzero, so that an absent field stays absent:
 //
 //	Notes holdfast.Optional[*string] `json:"notes,omitzero"`
 type Optional[T any] struct {

@@ -14,8 +14,8 @@ func GetSideOutput[T, OUT any](s *DataStream[OUT], tag OutputTag[T]) *DataStream
 	return &DataStream[T]{chain.GetSideOutput[T](s.stream, tag.ID)}
 }
 
-// SideOutput returns the collector for a side output, like Flink's Context.output. Call it in Open, with the same tag every time,
-// and use the collector while processing a value.
+// SideOutput returns the collector for a side output, like Flink's Context.output. Call SideOutput in Open, with the same tag every
+// time, and use the collector while processing a value.
 func SideOutput[T any](ctx RuntimeContext, tag OutputTag[T]) (Collector[T], error) {
 	c, err := chain.OpenSideOutput[T](ctx.operator(), tag.ID)
 	if err != nil {

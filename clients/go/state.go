@@ -23,8 +23,8 @@ type ValueStateDescriptor[T any] struct {
 	TTL StateTTLConfig
 }
 
-// ValueState is the value of the current key. Only the function that declared the state may use it, and only while that function
-// processes a record or a timer.
+// ValueState is the value of the current key. Only the function that declared the state may use it, and only while processing a
+// record or a timer.
 type ValueState[T any] struct{ state *state.Value[T] }
 
 // GetState declares a value state and returns it. Call it in Open, with the same descriptor every time.

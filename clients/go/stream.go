@@ -38,9 +38,9 @@ func KeyBy[K Key, T any](s *DataStream[T], selector func(T) K) *KeyedStream[K, T
 	return &KeyedStream[K, T]{chain.KeyBy(s.stream, selector, holdfastv1.Partitioning_PARTITIONING_HASH)}
 }
 
-// KeyByCoPartitioned is like [KeyBy] for a source that is already partitioned by the key, such as a Kafka topic whose producers
-// use the same key. No value has to move to another subtask, because the key group of a value is its partition. Flink calls this
-// DataStreamUtils.reinterpretAsKeyedStream.
+// KeyByCoPartitioned is like [KeyBy] for a source that is already partitioned by the key, such as a Kafka topic whose producers use
+// the same key. No value has to move to another subtask, because the key group of a value is the value's source partition. Flink
+// calls this DataStreamUtils.reinterpretAsKeyedStream.
 //
 // The job is SUSPENDED if the topic gets more partitions or a key turns up in several partitions. To continue, take a savepoint
 // and restore it in a job that uses KeyBy.
@@ -71,8 +71,8 @@ type ThroughTopic interface {
 }
 
 // Through passes the stream through a Kafka topic. This splits the job into two parts that fail, restart and fall behind
-// independently. Values and keys are preserved, along with the timestamp and headers of their original record. Downstream state is
-// tied to the topic's partitions, so their number must not change.
+// independently. Each value keeps its key, and the timestamp and headers of the original record. Downstream state is tied to the
+// topic's partitions, so the number of partitions must not change.
 //
 // The job needs checkpoints. In [ExactlyOnce] mode, each record passes once, when its checkpoint completes. In [AtLeastOnce] mode,
 // records pass immediately, and some may be repeated after a failure.

@@ -34,12 +34,12 @@ type TimerFunction[K Key, OUT any] interface {
 	OnTimer(timer Timer, key K, out Collector[OUT]) error
 }
 
-// TimerService gives a function the current time and lets it set timers. Get it from the [RuntimeContext] in Open. Times are in
-// milliseconds since 1970.
+// TimerService gives a function the current time and lets the function set timers. Get the TimerService from the [RuntimeContext]
+// in Open. Times are in milliseconds since 1970.
 //
-// A timer is identified by its key, time, name and clock; setting it again has no effect. Timers are part of checkpoints, and each
-// fires once. A timer whose time has already passed fires right after the current record. In strict time, such a timer fires with
-// the next watermark.
+// A timer is identified by its key, time, name and clock; setting the same timer again has no effect. Timers are part of
+// checkpoints, and each fires once. A timer whose time has already passed fires right after the current record. In strict time,
+// such a timer fires with the next watermark.
 type TimerService struct{ timers *chain.TimerService }
 
 // Named returns a TimerService whose timers have the given name, so that OnTimer can tell them apart. The name must not contain a

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// StateTTLConfig sets the time to live of a state's values, like Flink's StateTtlConfig. It uses the clock of the node that holds
-// the state. Each element of a list and each entry of a map expires individually.
+// StateTTLConfig sets the time to live of a state's values, like Flink's StateTtlConfig. Expiry is based on the clock of the node
+// that holds the state. Each element of a list and each entry of a map expires individually.
 type StateTTLConfig struct{ config state.TTL }
 
 // UpdateType says which accesses restart a value's time to live.

@@ -15,8 +15,8 @@ type TimestampAssigner[T any] func(value T, recordTimestamp int64) int64
 // Never, passed to [WatermarkStrategy.WithQuiet], stops the clock from ever advancing event time.
 const Never time.Duration = math.MaxInt64
 
-// WatermarkStrategy says how a source derives its watermark: which timestamps its values have, and how far out of order they may
-// be. Create one with [ForBoundedOutOfOrderness] or [ForMonotonousTimestamps].
+// WatermarkStrategy says how a source derives its watermark: which timestamps the values have, and how far out of order the values
+// may be. Create one with [ForBoundedOutOfOrderness] or [ForMonotonousTimestamps].
 type WatermarkStrategy[T any] struct {
 	assigner TimestampAssigner[T]
 	settings chain.Watermarks
@@ -50,18 +50,19 @@ func (w WatermarkStrategy[T]) WithQuiet(after time.Duration) WatermarkStrategy[T
 	return w
 }
 
-// WithWatermarkAlignment keeps the job's sources in the same group close together in event time: a subtask pauses reading while
-// its watermark is more than maxDrift ahead of the slowest one. This limits the state of windows and joins while a backlog is
-// read. Subtasks do not wait for a source that is idle, or whose watermark has not moved for 10 seconds.
+// WithWatermarkAlignment keeps the job's sources in the same group close together in event time: a subtask pauses reading while its
+// watermark is more than maxDrift ahead of the slowest subtask in the group. This limits the state of windows and joins while a
+// backlog is read. Subtasks do not wait for a source that is idle, or whose watermark has not moved for 10 seconds.
 func (w WatermarkStrategy[T]) WithWatermarkAlignment(group string, maxDrift time.Duration) WatermarkStrategy[T] {
 	w.settings.Group, w.settings.Drift = group, maxDrift
 	return w
 }
 
 // EnableStrictTime lets only records advance event time, as in Flink; it sets pipeline.strict-time. Each window then has one
-// result, but a partition without records keeps all windows open, unless its source uses [WatermarkStrategy.WithIdleness].
+// result, but a partition without records keeps all windows open, unless the partition's source uses
+// [WatermarkStrategy.WithIdleness].
 //
-// By default the clock also closes windows, and records that arrive afterwards revise their results: see [Revision].
+// By default the clock also closes windows, and records that arrive afterwards revise the results of those windows: see [Revision].
 func (e *StreamExecutionEnvironment) EnableStrictTime() { e.job.StrictTime = true }
 
 // SetMaxIdleLag sets how long the state of closed windows is kept when one partition is silent while others deliver records. During

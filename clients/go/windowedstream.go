@@ -22,16 +22,16 @@ type WindowResult[K Key, OUT any] struct {
 }
 
 // Revision marks a window result that is emitted after the watermark has closed the window. This happens when the clock has
-// advanced event time and older records then arrive, for example after their producer has paused. A revision holds the complete
-// result and replaces any earlier result of its window. There are no revisions in strict time: see
+// advanced event time and older records then arrive, for example after a producer has paused. A revision holds the complete result
+// and replaces any earlier result of the same window. There are no revisions in strict time: see
 // [StreamExecutionEnvironment.EnableStrictTime].
 type Revision struct {
 	// Replaces lists the previously emitted sessions that have been merged into this revised session.
 	Replaces []TimeWindow `json:"replaces,omitempty"`
 }
 
-// RevisionOf returns the revision that a [ProcessWindowFunction] is being called for, or nil for a window's first result. Pass it
-// the collector that the function received.
+// RevisionOf returns the revision that a [ProcessWindowFunction] is being called for, or nil for a window's first result. `out`
+// must be the collector that the function received.
 func RevisionOf[OUT any](out Collector[OUT]) *Revision {
 	c, ok := out.(*chain.Collector[OUT])
 	if !ok || window.RevisionOf(c) == nil {
@@ -49,8 +49,8 @@ func RevisionOf[OUT any](out Collector[OUT]) *Revision {
 //	perMinute := holdfast.Window(words, holdfast.TumblingEventTimeWindows(time.Minute))
 //	counts := holdfast.AggregateWindow(perMinute, "counts", holdfast.Count[string]())
 //
-// A window emits its result when the watermark reaches its end. If the clock has advanced the watermark, records that still arrive
-// for the window cause a [Revision].
+// A window emits its result when the watermark reaches the end of the window. If the clock has advanced the watermark, records that
+// still arrive for the window cause a [Revision].
 func Window[K Key, T any](s *KeyedStream[K, T], windows WindowAssigner) *WindowedStream[K, T] {
 	return &WindowedStream[K, T]{window.Stream[K, T]{Keyed: s.keyed, Plan: window.Plan{Assigner: windows.assigner}}}
 }
@@ -70,8 +70,8 @@ func (w *WindowedStream[K, T]) AllowedLateness(lateness time.Duration) *Windowed
 	return &c
 }
 
-// SideOutputLateData sends values that are too late for their windows to a side output; read it with [GetSideOutput]. By default
-// late values are dropped.
+// SideOutputLateData sends values that are too late for their windows to a side output, which you can read with [GetSideOutput]. By
+// default late values are dropped.
 func (w *WindowedStream[K, T]) SideOutputLateData(tag OutputTag[T]) *WindowedStream[K, T] {
 	c := *w
 	c.windows.Plan.Late = &tag.ID
@@ -88,7 +88,7 @@ func (w *WindowedStream[K, T]) EarlyResults(every time.Duration) *WindowedStream
 
 // AggregateWindow computes one result for each window with fn. Only the accumulator is stored, not the values.
 //
-// [Count], [MinOf], [MaxOf] and [SumOf] of integers are the cheapest choice for tumbling and sliding windows, because their values
+// [Count], [MinOf], [MaxOf] and [SumOf] of integers are the cheapest choice for tumbling and sliding windows, because the values
 // are combined before they are sent to other subtasks. The function that extracts the number from each value may therefore run in
 // the sending subtask.
 func AggregateWindow[K Key, T, ACC, OUT any](w *WindowedStream[K, T], uid string, fn AggregateFunction[T, ACC, OUT]) *DataStream[WindowResult[K, OUT]] {

@@ -92,9 +92,9 @@ func (d *Driver) forgetNodes(now time.Time, view *coordinator.View) {
 	}
 }
 
-// A program that runs next to an agent connects its streams to that agent. While the agent is down, the streams use other nodes,
-// and they move back when the agent returns. Otherwise every upgrade of the agents would leave all streams on the voters. The
-// temporary hosts learn which agent each stream belongs to, and report that to the next leader.
+// A program that runs next to an agent connects the program's streams to that agent. While the agent is down, the streams use other
+// nodes, and they move back when the agent returns. Otherwise every upgrade of the agents would leave all streams on the voters. A
+// node that hosts a stream temporarily learns which agent the stream belongs to, and reports that agent to the next leader.
 
 // A beside value records the agent that last hosted a stream.
 type beside struct {
@@ -105,8 +105,8 @@ type beside struct {
 }
 
 // Returns lists the streams on a node that should move back to their agent because the agent is available again. A client that
-// cannot reach the agent stays where it is. If the move would end a stream's attempt, the stream returns at a checkpoint instead
-// (see returnToAgents).
+// cannot reach the agent stays on its current node. If the move would end a stream's attempt, the stream returns at a checkpoint
+// instead (see returnToAgents).
 func (d *Driver) Returns(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
 	n := view.NodeRecord(node)
 	if n == nil {
@@ -123,7 +123,7 @@ func (d *Driver) Returns(now time.Time, view *coordinator.View, node string) (ou
 	for _, s := range d.reports[node].streams {
 		if n.Agent {
 			d.agents.beside[s.InstanceId] = beside{name: n.Name, at: now}
-			if now.Sub(d.spread.asked[s.InstanceId].at) >= moveTime { // until then, the stream's old node may still report it
+			if now.Sub(d.spread.asked[s.InstanceId].at) >= moveTime { // until moveTime has passed, the stream's old node may still report the stream
 				delete(d.spread.asked, s.InstanceId)
 			}
 			continue
@@ -158,8 +158,8 @@ func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 	return out
 }
 
-// allBack reports whether every agent that a job's streams had to leave has been available again for at least the session timeout.
-// Without this wait, a rolling restart of the agents would restart a region once for each agent.
+// allBack considers the agents that a job's streams had to leave. It reports whether all of these agents have been available again
+// for at least the session timeout. Without this wait, a rolling restart of the agents would restart a region once for each agent.
 func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool {
 	since := time.Time{}
 	for _, r := range d.reports {
@@ -180,8 +180,8 @@ func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool
 	return now.Sub(since) >= d.cfg.SessionTimeout
 }
 
-// agentNamed returns the agent with the name in `was`, if that agent is available and has reported since the stream left it.
-// Otherwise it returns nil.
+// agentNamed returns the agent whose name is `was.name`, provided that the agent is available and has sent a report since the
+// stream left. Otherwise the result is nil.
 func (d *Driver) agentNamed(now time.Time, view *coordinator.View, was beside) *internalv1.Node {
 	i := slices.IndexFunc(view.NodeRecords(), func(n *internalv1.Node) bool {
 		r := d.reports[n.NodeId]

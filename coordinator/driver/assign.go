@@ -23,7 +23,7 @@ func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job
 		return nil
 	}
 	var targets []*internalv1.AssignTarget
-	for _, region := range regions { // regions come first, because not every stream can run their subtasks
+	for _, region := range regions { // regions come first, because not every stream can run a region's subtasks
 		before := free.copy()
 		more, missing := free.pick(view, region)
 		if len(missing) > 0 || len(targets)+len(more) > maxTargets {
@@ -95,5 +95,5 @@ func (d *Driver) restartDue(now time.Time, j *internalv1.Job, t *jobTimers) bool
 	return !now.Before(t.restartAt)
 }
 
-// maxTargets limits the subtasks in one Assign, so that it always fits into a command. A whole region fits into one Assign.
+// maxTargets limits the subtasks in one Assign, so that the Assign always fits into a command. A whole region fits into one Assign.
 const maxTargets = coordinator.MaxRegion

@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// `checkpoint` begins the next checkpoint when it is due, or aborts the pending checkpoint when it has expired.
+// `checkpoint` begins the next checkpoint when one is due, or aborts a pending checkpoint that has expired.
 func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	c, goesOn := j.Spec.Checkpoint, d.goesOn(now, view, j, t)
 	if p := j.Pending; p != nil {
@@ -75,8 +75,9 @@ func (d *Driver) expired(now time.Time, j *internalv1.Job, t *jobTimers) *holdfa
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
 }
 
-// `stuck` proposes to end an attempt that has been processing the same record for as long as the checkpoint was pending. It blames
-// no attempt while one of the job's state hosts is silent, because the attempt may be waiting for that host.
+// `stuck` proposes to end an attempt that has not acked the pending checkpoint and has been processing the same record for at least
+// half of `timeout`. No attempt is blamed while one of the job's state hosts is silent, because the attempt may be waiting for that
+// host.
 func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) (c *internalv1.Command) {
 	heard := true
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -100,12 +101,12 @@ func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) 
 }
 
 // yieldTime is how long the next periodic checkpoint is delayed so that a refused savepoint request can be retried. The requester
-// learns of a checkpoint's end slightly later than the leader, so with back-to-back checkpoints the savepoint would otherwise never
-// begin.
+// learns of a checkpoint's end slightly later than the leader, so without the delay, back-to-back checkpoints would keep the
+// savepoint from ever beginning.
 const yieldTime = time.Second
 
-// Yield records that a requested checkpoint could not start because the given one was pending. The job's next periodic
-// checkpoint then waits for the requested one.
+// Yield records that a requested checkpoint could not start because the checkpoint `pending` was still in progress. The job's next
+// periodic checkpoint then waits for the requested checkpoint.
 func (d *Driver) Yield(jobID string, pending uint64) {
 	if t := d.jobs[jobID]; t != nil {
 		t.yieldAfter, t.yieldSince = pending, time.Time{}
@@ -165,7 +166,7 @@ func (d *Driver) endOfInput(now time.Time, j *internalv1.Job) (after uint64, ok 
 	return after, ok && running
 }
 
-// streamOf looks up a subtask's stream in its host's report, provided that the report is fresh.
+// streamOf looks up a subtask's stream in the report of the subtask's host, provided that the report is fresh.
 func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.OperatorStream {
 	r, known := d.reports[st.NodeId]
 	if !known || now.Sub(r.at) > d.cfg.NodeSilence {
@@ -174,8 +175,8 @@ func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.Ope
 	return r.bySession[st.SessionId]
 }
 
-// goesOn reports whether a job may take periodic checkpoints. It may if all of its subtasks are running. Otherwise it must have
-// waited for the session timeout, and the missing subtasks must have stand-ins (see coordinator.StandIns).
+// goesOn reports whether a job may take periodic checkpoints. The job may do so if all of its subtasks are running. Otherwise the
+// job must have waited for the session timeout, and the missing subtasks must have stand-ins (see coordinator.StandIns).
 func (d *Driver) goesOn(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) bool {
 	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		t.waitsSince = time.Time{}
@@ -211,7 +212,7 @@ func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job,
 const drainRetry = time.Second
 
 // ReportedFor is the longest interval between checkpoints while an attempt reports each record that it processes. Per-record
-// reporting is slow, and a checkpoint ends it.
+// reporting is slow, and stops at the next checkpoint.
 const ReportedFor = 30 * time.Second
 
 // anyReports reports whether any attempt of the job reports each record that it processes.

@@ -87,8 +87,8 @@ func (d *Driver) anyRuns(now time.Time, job string, match func(standby) bool) bo
 	return false
 }
 
-// A job whose operators run in several programs waits for all of them, so the description of a waiting job lists the programs that
-// are connected.
+// A job whose operators run in several programs waits for all of those programs, so the description of a waiting job lists the
+// programs that are connected.
 
 // maxShownPrograms and maxShownUIDs limit the length of the list of connected programs.
 const maxShownPrograms, maxShownUIDs = 4, 4
@@ -150,8 +150,8 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	}
 }
 
-// DescribeFlow adds the hosts' reports to a job's description: the job's processes, and the throughput, restores and uploads of its
-// subtasks. It also updates the job's totals. A description without subtasks gets only the totals.
+// DescribeFlow adds the hosts' reports to a job's description: the job's processes, and the throughput, restores and uploads of the
+// job's subtasks. DescribeFlow also updates the job's totals. A description without subtasks gets only the totals.
 func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfastv1.JobDescription) {
 	if len(to.GetSubtasks()) > 0 {
 		to.Processes = d.describeProcesses(now, to)
@@ -203,7 +203,7 @@ func (d *Driver) flows(now time.Time, j *internalv1.Job) func(*internalv1.Subtas
 }
 
 // Totals returns the operator totals of all live jobs, keyed by job name. The totals include the figures that running attempts have
-// reported, unless d is nil, as it is on a follower.
+// reported, unless d is nil. On a follower, d is nil.
 func (d *Driver) Totals(now time.Time, view *coordinator.View) map[string][]*holdfastv1.OperatorTotals {
 	out := map[string][]*holdfastv1.OperatorTotals{}
 	for _, j := range view.JobRecords() {

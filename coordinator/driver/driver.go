@@ -1,6 +1,6 @@
-// Package driver is the leader's half of the coordinator. From the replicated machine, the reports of hosts and
-// the time, it derives the commands that the leader should propose next. It only reads the machine, and all of its
-// own state is rebuilt after each election. Its tests run it together with a machine: see ../driver_*_test.go.
+// Package driver is the leader's half of the coordinator. The driver derives the commands that the leader should propose next from
+// the replicated machine, the hosts' reports and the time. The driver only reads the machine, and rebuilds its own state after each
+// election. The tests run the driver together with a machine: see ../driver_*_test.go.
 package driver
 
 import (
@@ -22,18 +22,18 @@ type Config struct {
 	SessionTimeout time.Duration
 	// ReconnectGrace is how long a process may take to reconnect after its stream has ended.
 	ReconnectGrace time.Duration
-	// NodeSilence is the age at which a host's report becomes stale, and the state of its streams counts as unknown.
+	// NodeSilence is the age at which a host's report becomes stale, and the state of that host's streams counts as unknown.
 	NodeSilence time.Duration
 	// KeepState is how long the state of a cancelled or failed job is kept.
 	KeepState time.Duration
 	// TakeOver is how long a new version of a program waits for the old version's final checkpoint. Unattended is how long the old
 	// version stands by after the last process of the new version has gone.
 	TakeOver, Unattended time.Duration
-	// AgentTimeout is how long an agent may be silent before it is removed. It also limits how long an outdated agent delays a
-	// higher cluster version.
+	// AgentTimeout is how long an agent may be silent before it is removed. AgentTimeout also limits how long an outdated agent
+	// delays a higher cluster version.
 	AgentTimeout time.Duration
-	// ScaleUp and ScaleDown apply to jobs that leave their parallelism to the cluster. They are how long the job's slots must allow
-	// a higher or a lower parallelism before the job is rescaled.
+	// ScaleUp and ScaleDown apply to jobs that leave their parallelism to the cluster. ScaleUp is how long a job's slots must allow
+	// a higher parallelism before the job is rescaled. ScaleDown is the same delay for a lower parallelism.
 	ScaleUp, ScaleDown time.Duration
 	// MaxBacklogBytes is how much output may wait in one sink; 0 means no limit.
 	MaxBacklogBytes uint64
@@ -66,7 +66,8 @@ type Driver struct {
 	processes knownProcesses
 }
 
-// `some` records which rare kinds of entries occur in any report, so that a step need not search for them once for every job.
+// `some` records which rare kinds of entries occur in any report, so that a step need not search for those kinds once for every
+// job.
 type some struct{ exited, full, atEnd, draining bool }
 
 type report struct {
@@ -85,8 +86,8 @@ type report struct {
 	memory      *internalv1.MemoryWarning           // nil: there is enough
 }
 
-// jobTimers holds the timers of one job. They run on the leader's monotonic clock, so that a jump of the wall clock moves none of
-// them.
+// jobTimers holds the timers of one job. They run on the leader's monotonic clock, so that a jump of the wall clock does not affect
+// any timer.
 type jobTimers struct {
 	lastBegin    time.Time
 	pendingID    uint64
@@ -157,7 +158,7 @@ func (d *Driver) StandbySlots(now time.Time, view *coordinator.View, jobID strin
 	return len(d.standbys(now, view, jobID))
 }
 
-// Step returns the commands that are due. The caller proposes them, waits for their results, and calls Step again.
+// Step returns the commands that are due. The caller proposes the commands, waits for the results, and calls Step again.
 func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Command {
 	var out []*internalv1.Command
 	out = append(out, d.generations(now, view)...)

@@ -105,15 +105,15 @@ func (d *Driver) whole(now time.Time, view *coordinator.View, old, next *interna
 	return d.enough(now, view, next)
 }
 
-// mayBeWhole is like `whole`, but treats every report as valid for the session timeout, as the driver does for running subtasks. A
-// busy host reports late. If each late report aborted the take-over checkpoint and restarted the wait for that checkpoint, the
-// candidate might never take over.
+// mayBeWhole is like `whole`, but tolerates the late reports of a busy host. It treats every report as valid for the session
+// timeout, as the driver does for running subtasks. If each late report aborted the take-over checkpoint and restarted the wait for
+// that checkpoint, the candidate might never take over.
 func (d *Driver) mayBeWhole(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	return d.whole(now.Add(d.cfg.NodeSilence-d.cfg.SessionTimeout), view, old, next)
 }
 
-// `attended` proposes to record whether the active generation has a process, and when it began to run. If that generation is
-// failing its trial while the previous generation stands by, `attended` proposes a rollback.
+// `attended` proposes to record whether the active generation has a process, and when the generation began to run. If that
+// generation is failing its trial while the previous generation stands by, `attended` proposes a rollback.
 func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.Job) *internalv1.Command {
 	t := d.presenceOf(now, j.JobId)
 	gone := t.goneFor(now) >= d.cfg.Unattended
@@ -179,7 +179,7 @@ func (p *presence) goneFor(now time.Time) time.Duration {
 	return now.Sub(p.seen)
 }
 
-// presenceOf checks whether a generation currently has processes, and returns its updated presence record.
+// presenceOf checks whether a generation currently has processes, and returns the generation's updated presence record.
 func (d *Driver) presenceOf(now time.Time, job string) *presence {
 	p := d.there[job]
 	if p == nil {

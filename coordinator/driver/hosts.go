@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// findLostHomes proposes to declare node processes lost. It selects those that hold the only copy of some state and have been
-// silent for the session timeout. The commands are ordered by the subtasks that own the state.
+// findLostHomes proposes to declare node processes lost. It selects the processes that hold the only copy of some state and have
+// been silent for the session timeout. The commands are ordered by the subtasks that own the state.
 func (d *Driver) findLostHomes(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	type process struct{ node, incarnation string }
 	through := map[process]uint64{}
@@ -58,7 +58,7 @@ func (d *Driver) unheard(now time.Time, node string) time.Duration {
 
 // waitForOthers returns the processes whose subtasks should not be marked as lost yet. These processes have lost some streams, but
 // the fate of their other streams is unknown. The driver waits briefly for those streams, because any of them may have held the
-// record that killed the process. It waits only if the job's attempts report their records.
+// record that killed the process. The driver waits only if the job's attempts report each record before processing it.
 func (d *Driver) waitForOthers(now time.Time, j *internalv1.Job) map[string]bool {
 	if !anyReports(j) {
 		return nil
@@ -132,9 +132,9 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 	return out
 }
 
-// leftSilentHost reports whether an attempt is known to have ended, even though its host is silent and cannot say so. That is the
-// case if the attempt cannot be resumed and its slot now has a stream on another node, since a slot has one stream at a time. The
-// driver then need not wait for the session timeout.
+// leftSilentHost reports whether an attempt is known to have ended, even though the attempt's host is silent and cannot say so.
+// That is the case if the attempt cannot be resumed and its slot now has a stream on another node, since a slot has one stream at a
+// time. The driver then need not wait for the session timeout.
 func (d *Driver) leftSilentHost(now time.Time, ref coordinator.SubtaskRef) bool {
 	return d.unheard(now, ref.Subtask.NodeId) > d.cfg.NodeSilence && !coordinator.Resumable(ref) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
 }
@@ -151,8 +151,8 @@ func (d *Driver) isBack(now time.Time, j *internalv1.Job, st *internalv1.Subtask
 	return false
 }
 
-// findBack proposes to revoke the loss of subtasks whose stream turns out to exist: their host was unreachable, but their process
-// kept running.
+// findBack proposes to revoke the loss of each subtask whose stream turns out to still exist. This happens if the subtask's host
+// was unreachable while the subtask's process kept running.
 func (d *Driver) findBack(now time.Time, j *internalv1.Job) []*internalv1.Command {
 	var out []*internalv1.Command
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -176,7 +176,7 @@ func (d *Driver) reported(now time.Time, st *internalv1.Subtask) bool {
 func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	st := ref.Subtask
 	r, fresh := d.reports[st.NodeId], d.fresh(now, st.NodeId)
-	// The attempt's current record is known for certain only once its host has seen the stream end.
+	// The attempt's current record is known for certain only once the state host has seen the stream end.
 	if seen := fresh && r.bySession[st.SessionId] != nil; d.exited(st.ProcessId) && (!seen || !coordinator.ReportsRecords(st)) {
 		return "the operator process exited"
 	}

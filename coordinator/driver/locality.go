@@ -8,14 +8,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A match pairs a subtask with the slot that it will be assigned to.
+// A match pairs a subtask with the slot that the subtask will be assigned to.
 type match struct {
 	want coordinator.SubtaskRef
 	slot standby
 }
 
-// nearFiles swaps slots so that subtasks with large state start on the nodes that hold their files (rule F5). Subtasks stay in
-// their processes.
+// nearFiles swaps slots so that a subtask with large state starts on a node that holds the subtask's files (rule F5). No subtask
+// moves to another process.
 func (s *slots) nearFiles(view *coordinator.View, matches []match) {
 	holders := make([]map[string]uint64, len(matches))
 	var large []int

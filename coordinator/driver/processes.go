@@ -14,7 +14,8 @@ import (
 const maxProcesses = 4096
 
 // knownProcesses remembers processes by their ids, even after they have ended. It keeps a young map and an old map. When the young
-// map is full, it replaces the old one. Hosts report live processes repeatedly, so those processes are never forgotten for long.
+// map is full, it becomes the old map, and the previous old map is dropped. Hosts report live processes repeatedly, so those
+// processes are never forgotten for long.
 type knownProcesses struct {
 	young, old map[string]*holdfastv1.Process
 }

@@ -72,7 +72,7 @@ func publisherLoad(view *coordinator.View) map[string]int {
 }
 
 // choosePublisher returns the node that should publish a sink. It chooses an agent only if the agent hosts the subtask or no voter
-// is available, because other agents may be unable to reach Kafka, and because they stop when their own program stops.
+// is available. Any other agent is a poor choice: it may be unable to reach Kafka, and it stops together with an unrelated program.
 func choosePublisher(nodes []*internalv1.Node, load map[string]int, host string) *internalv1.Node {
 	best := nodes[0]
 	for _, n := range nodes {

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// quotaEvery is how often the byte usage of jobs is compared with their quotas.
+// quotaEvery is how often each job's byte usage is compared with the quotas.
 const quotaEvery = time.Second
 
 // Suspension returns the command that suspends a job for exceeding a limit, or nil if the job is not running. The command
@@ -128,7 +128,7 @@ func (s *share) exceeded() *holdfastv1.Error {
 }
 
 // settingToGrow names the setting that the user should change to move a job's state out of the log. If the job named no backend,
-// its specification has no memory limit.
+// the job's specification has no memory limit.
 func settingToGrow(spec *holdfastv1.JobSpec) string {
 	switch {
 	case spec.StateBackend.GetMemoryMaxSize() != 0 || spec.Checkpoint.GetDirectory() != "":

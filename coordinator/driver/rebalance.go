@@ -13,19 +13,19 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Moving a subtask to another process begins a new attempt. So does moving it to another node, if the attempt cannot be resumed on
-// a new stream. The driver therefore schedules such moves for a periodic checkpoint. The subtasks pause at the checkpoint's
-// barrier, and end when the checkpoint completes (drain.go). Then their streams change nodes, and the subtasks are assigned as
-// planned. This way no attempt is lost and no record is processed again.
+// Moving a subtask to another process begins a new attempt. Moving a subtask to another node also begins a new attempt, unless the
+// attempt can be resumed on a new stream. The driver therefore schedules such moves for a periodic checkpoint. The subtasks pause
+// at the checkpoint's barrier, and end when the checkpoint completes (drain.go). Then their streams change nodes, and the subtasks
+// are assigned as planned. This way no attempt is lost and no record is processed again.
 
 const (
 	// watchEvery is how often the driver looks for new processes of a job.
 	watchEvery = time.Second
-	// askAgain is the delay before a stream that has not moved is asked a second time, because the answer to its host's report may
-	// have been lost.
+	// askAgain is how long to wait before repeating a move request to a stream that has not moved. The request travels in the
+	// answer to the host's report, and that answer may have been lost.
 	askAgain = time.Second
-	// pauseSlack is the largest tolerated difference between the stream counts of two nodes. Beyond it, the driver pauses a job to
-	// move streams, even if the move only spreads the load of the job's output or exchange.
+	// pauseSlack is the largest tolerated difference between the stream counts of two nodes. If the difference is larger, the
+	// driver pauses a job to move streams, even if the move only spreads the load of the job's output or exchange.
 	pauseSlack = 8
 )
 
@@ -48,7 +48,7 @@ type plan struct {
 	// `slots` maps each subtask to the instance id of its new slot. `to` maps each moving slot to its new node.
 	slots map[uint64]string
 	to    map[string]*internalv1.Node
-	// `busy` records, for each slot that gains or loses a subtask, whether it will have a subtask afterwards.
+	// `busy` records, for each slot that gains or loses a subtask, whether the slot will have a subtask afterwards.
 	busy map[string]bool
 	// `asked` counts how many times each slot was asked to move.
 	asked map[string]int
@@ -57,7 +57,7 @@ type plan struct {
 	since time.Time
 }
 
-// A place pairs a running subtask with the stream that will run it.
+// A place pairs a running subtask with the stream that will run the subtask.
 type place struct {
 	coordinator.SubtaskRef
 	stream standby
@@ -138,8 +138,8 @@ func (d *Driver) places(now time.Time, j *internalv1.Job) (out []place) {
 	return slices.DeleteFunc(out, func(x place) bool { return fixed[x.Vertex.Region] })
 }
 
-// shareAmongProcesses moves subtasks to free streams until the subtask counts of the processes that could run them differ by at
-// most one. It balances the subtasks of each vertex first, because they have similar amounts of work.
+// shareAmongProcesses moves subtasks to free streams until the eligible processes differ by at most one subtask. It first balances
+// each vertex separately, because the subtasks of one vertex have similar amounts of work.
 func shareAmongProcesses(view *coordinator.View, j *internalv1.Job, places []place, standbys []standby) {
 	type share struct {
 		process string
@@ -207,8 +207,8 @@ func (d *Driver) returnToAgents(now time.Time, view *coordinator.View, b *balanc
 	}
 }
 
-// spreadOverNodes plans moves away from nodes that have too many streams. Once a region pauses for one of its streams, its other
-// streams move even for a small gain, so that fewer jobs have to pause.
+// spreadOverNodes plans moves away from nodes that have too many streams. Once a region has to pause for the move of one stream,
+// the region's other streams move even for a small gain, so that fewer jobs have to pause.
 func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balance, places []place, p *plan) {
 	if !slices.ContainsFunc(places, func(x place) bool {
 		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)
@@ -243,8 +243,8 @@ func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balan
 	}
 }
 
-// ownSlack returns the largest difference in stream counts between nodes that does not justify pausing this subtask to move it. The
-// tolerance is low for a subtask whose state is on a state host, unless the move would pause a whole region.
+// ownSlack returns how much the stream counts of two nodes may differ before the subtask x is paused and moved. The tolerance is
+// low for a subtask whose state is on a state host, unless the move would pause a whole region.
 func ownSlack(x place) int {
 	if coordinator.OnHost(x.Job) && x.Vertex.Region == 0 {
 		return 1
@@ -280,8 +280,8 @@ func (d *Driver) plannedMoves(now time.Time, view *coordinator.View, node string
 	return out
 }
 
-// slotsFor returns the streams that may be given subtasks of a job now, or nil while the job waits for streams to reach their nodes.
-// A node that a stream does not reach in time is not tried again for the job.
+// slotsFor returns the streams that may be given subtasks of a job now, or nil while the job waits for streams to reach their
+// nodes. If a stream does not reach its new node in time, that node is not tried again for the job.
 func (d *Driver) slotsFor(now time.Time, view *coordinator.View, j *internalv1.Job, b *balance) *slots {
 	free := d.staying(now, d.standbys(now, view, j.JobId))
 	p := b.plan

@@ -14,11 +14,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job is rescaled with its existing processes. Each process rejoins the job with its configured number of slots or, if it has
-// none, with one slot for each subtask of the rescaled job.
+// A job is rescaled with its existing processes. Each process rejoins the job with the number of slots that the process is
+// configured for. If no number is configured, the process offers one slot for each subtask of the rescaled job.
 
 // enoughAt reports whether a job will have a slot for each subtask at a new parallelism, once its processes have rejoined. A job
-// without processes passes, since it waits for them at either parallelism.
+// without processes passes, since it would have to wait for processes at either parallelism.
 func (d *Driver) enoughAt(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	return len(d.missingAt(now, view, old, next)) == 0
 }
@@ -36,9 +36,9 @@ func (d *Driver) missingAt(now time.Time, view *coordinator.View, old, next *int
 	return missing
 }
 
-// `offers` returns the slots that the processes will offer after a rescale. Each slot is represented by one of its process's
-// streams. The streams that a node opens for a process carry that process's id but run other operators, so they are counted
-// separately.
+// `offers` returns the slots that the processes will offer after a rescale. Each slot is represented by one of the streams of the
+// slot's process. The streams that a node opens for a process carry that process's id but run other operators, so such streams are
+// counted separately.
 func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby) {
 	type offerer struct{ process, operators string }
 	byProcess := map[offerer][]standby{}
@@ -63,7 +63,7 @@ func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby
 }
 
 // slotsOf returns how many slots a process will offer when the job goes from `had` to `need` subtasks. Older clients do not report
-// whether their slot count is fixed. Their count is assumed to be fixed if they offer fewer than `had` slots.
+// whether their slot count is fixed. If such a client offers fewer than `had` slots, its count is assumed to be fixed.
 func slotsOf(streams []standby, had, need int) int {
 	switch n := streams[0].TaskSlots; {
 	case n == nil && len(streams) < had:
@@ -90,7 +90,7 @@ func (d *Driver) ShortOf(now time.Time, view *coordinator.View, jobID string, ov
 // processes. The parallelism changes only after the number of slots has differed for a while, so that a rolling deployment causes
 // at most one rescale.
 
-// A fit records a parallelism that the slots of a job allow, and since when they have allowed it.
+// A fit records a parallelism that the slots of a job allow, and the time since which that parallelism has been possible.
 type fit struct {
 	parallelism uint32
 	since       time.Time

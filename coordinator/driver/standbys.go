@@ -12,7 +12,8 @@ import (
 )
 
 // `standbys` returns a job's free streams on hosts that have reported recently, sorted by node and session. A slot runs at most one
-// subtask, so the other streams of a busy slot are left out: they come from a dead host's last report, or have not resumed yet.
+// subtask, so the other streams of a busy slot are left out: such streams come from a dead host's last report, or have not resumed
+// yet.
 func (d *Driver) standbys(now time.Time, view *coordinator.View, jobID string) []standby {
 	var out []standby
 	running := map[string]bool{}
@@ -73,7 +74,7 @@ func newSlots(free []standby) *slots { return &slots{free: free, load: map[strin
 func (s *slots) copy() *slots { return &slots{slices.Clone(s.free), maps.Clone(s.load), s.planned} }
 
 // `before` reports whether x is a better choice than y. It prefers the newer release, then the program with fewer operators, and
-// then the process with fewer subtasks. A program with more operators is saved for subtasks that may need it.
+// then the process with fewer subtasks. A program with more operators is saved for subtasks that may need those operators.
 func (s *slots) before(x, y standby) bool {
 	if x.outdated != y.outdated {
 		return y.outdated
@@ -124,8 +125,8 @@ func (s *slots) pick(view *coordinator.View, want []coordinator.SubtaskRef) (out
 	return out, missing
 }
 
-// `runs` reports whether a stream can run a subtask. The stream's program must contain the code, and its client must support
-// exchanges and event time if the subtask uses them.
+// `runs` reports whether a stream can run a subtask. The stream's program must contain the code, and the stream's client must
+// support exchanges and event time if the subtask uses those features.
 func runs(s standby, w coordinator.SubtaskRef) bool {
 	return coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) && (w.Vertex.Region == 0 || s.AcceptsEdges) && (s.AcceptsTime || !coordinator.EventTime(w.Job.Spec))
 }
@@ -141,11 +142,11 @@ func mayHost(view *coordinator.View, w coordinator.SubtaskRef, s standby) bool {
 }
 
 // Programs that attach to a job have no generations. The streams of a new release simply exist next to those of the old release
-// until the old processes stop. When the first old process stops, its region restarts and all subtasks move to the new release, so
-// stopping the other processes causes no restart.
+// until the old processes stop. When the first old process stops, the region of that process restarts and all subtasks move to the
+// new release, so stopping the other processes causes no restart.
 
-// noteReleases records the releases of attached programs in a host's report. Releases in a host's first report predate this leader,
-// so their order is unknown.
+// noteReleases records when each release of an attached program first appears in a host's report. The releases in a host's first
+// report predate this leader, so the order in which they started is unknown.
 func (d *Driver) noteReleases(now time.Time, streams []*internalv1.OperatorStream, first bool) {
 	if first && now.Sub(d.since) < d.cfg.SessionTimeout {
 		now = d.since

@@ -13,12 +13,12 @@ import (
 
 const (
 	// movesEvery is the minimum time between two checks of a node's streams. maxMoves limits how many streams are asked to move at
-	// once, so that their new hosts do not load all states at the same time.
+	// once, so that the new hosts do not load all states at the same time.
 	movesEvery = 500 * time.Millisecond
 	maxMoves   = 16
-	// moveTime is how long a stream may take to reach the node that it was asked to move to. Until then, the driver counts the
-	// stream as moved. Clients try the new node for five seconds, so a stream that has not arrived by then could not reach the
-	// node. Such a stream is not asked again for stayTime, or until the set of nodes changes.
+	// moveTime is how long a stream may take to reach the node that it was asked to move to. During this time, the driver counts
+	// the stream as already moved. Clients try the new node for five seconds, so a stream that has not arrived by then could not
+	// reach the node. Such a stream is not asked again for stayTime, or until the set of nodes changes.
 	moveTime = 7 * time.Second
 	stayTime = 10 * time.Minute
 )
@@ -33,7 +33,7 @@ type asked struct {
 type spread struct {
 	asked  map[string]asked     // by instance id
 	looked map[string]time.Time // by node
-	// `excess` holds, for each overloaded node, how many more busy streams it had than the emptiest node.
+	// `excess` holds, for each overloaded node, how many more busy streams that node had than the emptiest node.
 	excess map[string]int
 	// `hosts` identifies the set of node processes that streams may move to. `since` is when that set last changed.
 	hosts string
@@ -41,8 +41,8 @@ type spread struct {
 }
 
 // Moves returns the streams of a node that should move, so that all nodes have about the same number of working streams and
-// standbys. It waits until the set of nodes has been stable for the session timeout, because otherwise streams would move
-// repeatedly during a rolling restart.
+// standbys. Moves returns nothing until the set of nodes has been stable for the session timeout, because otherwise streams would
+// move repeatedly during a rolling restart.
 func (d *Driver) Moves(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
 	out = d.plannedMoves(now, view, node)
 	hosts := d.settledHosts(now, view)
@@ -88,7 +88,7 @@ func hasNode(nodes []*internalv1.Node, id string) bool {
 }
 
 // settledHosts lists the nodes that streams may move to, or nothing if the set of nodes changed recently. Streams on agents never
-// move, because a program connects to an agent to keep its state there.
+// move, because a program connects to an agent to keep the program's state on that agent.
 func (d *Driver) settledHosts(now time.Time, view *coordinator.View) []*internalv1.Node {
 	hosts := slices.DeleteFunc(d.publisherNodes(now, view), func(n *internalv1.Node) bool {
 		return n.Agent || d.reports[n.NodeId].draining || n.ClientAddress == ""
@@ -161,7 +161,7 @@ func (d *Driver) onItsWay(now time.Time, s *internalv1.OperatorStream, node stri
 }
 
 // `staying` filters out the streams that are about to end because they are moving. An attempt that began on such a stream could be
-// lost with it.
+// lost when the stream ends.
 func (d *Driver) staying(now time.Time, free []standby) []standby {
 	return slices.DeleteFunc(free, func(s standby) bool { return d.onItsWay(now, s.OperatorStream, s.node) })
 }
@@ -175,7 +175,7 @@ func (d *Driver) graceOf(now time.Time, ref coordinator.SubtaskRef) time.Duratio
 	return d.cfg.ReconnectGrace
 }
 
-// movable reports whether a stream may be asked to move at any time. That holds if the stream has no attempt, or if its next stream
+// movable reports whether a stream may be asked to move at any time. That holds if the stream has no attempt, or if a new stream
 // can resume the attempt.
 func (d *Driver) movable(view *coordinator.View, node string, s *internalv1.OperatorStream) bool {
 	j := view.JobRecord(s.JobId)

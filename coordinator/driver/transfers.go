@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Restores and uploads take as long as they need, provided that they make progress (rules L1 and L2 of
-// docs/model). Hosts report their progress with their streams, so a new leader learns it too.
+// Restores and uploads take as long as they need, provided that they make progress (rules L1 and L2 of docs/model). Hosts include
+// the progress in their stream reports, so a new leader also learns of the progress.
 
 // `progress` records how far a subtask's restore or upload has advanced, as seen by the leader.
 type progress struct {
@@ -30,7 +30,7 @@ func (d *Driver) transferOf(now time.Time, st *internalv1.Subtask) *internalv1.S
 }
 
 // idleFor returns how long this leader has seen no progress in a subtask's upload for the given checkpoint. If `checkpoint` is 0,
-// it looks at the subtask's restore instead.
+// idleFor looks at the subtask's restore instead.
 func (d *Driver) idleFor(now time.Time, t *jobTimers, st *internalv1.Subtask, checkpoint uint64) time.Duration {
 	p := t.progress[st.Id]
 	if p.token != st.FencingToken || p.checkpoint != checkpoint {
@@ -100,7 +100,8 @@ func (d *Driver) stalledRestore(now time.Time, j *internalv1.Job, t *jobTimers) 
 // shownAfterMs is how long a restore or an upload must have taken to appear in a description.
 const shownAfterMs = 1000
 
-// describeTransfer returns the restore or the upload of a subtask for its description, or nil.
+// describeTransfer returns a subtask's current restore or upload, for use in the subtask's description. It returns nil if there is
+// neither.
 func (d *Driver) describeTransfer(now time.Time, st *internalv1.Subtask) *holdfastv1.StateTransfer {
 	if x := d.transferOf(now, st).GetTransfer(); x.GetElapsedMs() >= shownAfterMs {
 		return proto.CloneOf(x)

@@ -1,11 +1,11 @@
 // Package feature lists the features that depend on the cluster version.
 //
-// During a rolling upgrade, old and new nodes apply the same log and must reach the same state. A new build
-// therefore uses a new feature only after the cluster version shows that all voters support it.
+// During a rolling upgrade, old and new nodes apply the same log and must reach the same state. A new build therefore uses a new
+// feature only after the cluster version shows that all voters support the feature.
 package feature
 
-// Feature is a behaviour that was introduced in a cluster version. Its value is that version, so two features of one version are
-// equal. The value of a released feature never changes.
+// Feature is a behaviour that was introduced in a cluster version. The value of a Feature is that version, so two features of one
+// version are equal. The value of a released feature never changes.
 type Feature uint32
 
 // EnabledAt reports whether a cluster at the given version may use the feature.
@@ -20,16 +20,16 @@ const (
 	VertexIDs         Feature = 2 // vertex records have their own ids
 	UncomparedTexts   Feature = 2 // replica comparison ignores error messages
 	TopicIdentity     Feature = 3 // positions and markers name their Kafka cluster and topic by id
-	PartitionChecks   Feature = 3 // added partitions and gaps in offsets suspend a job until the user accepts them
-	EndedNames        Feature = 3 // the name of an ended job outlives its record
+	PartitionChecks   Feature = 3 // added partitions and gaps in offsets suspend a job until the user accepts the change
+	EndedNames        Feature = 3 // the name of an ended job is remembered after the job's record is gone
 	IdleSavepoints    Feature = 3 // a job that is not running can take a savepoint
 	OutputDecisions   Feature = 3 // sinks can be redirected, and unpublished output can be discarded
 	FewerEmptyUnits   Feature = 3 // a sink with a backlog gets no further empty output units
 	SinkPartitioners  Feature = 3 // exactly-once sinks have a choice of partitioners
 	LeavePartitioning Feature = 3 // co-partitioned state can be restored into a job that hashes its keys
 	RestoreFailures   Feature = 3 // a claimed snapshot survives a job that fails before it starts
-	TakeOver          Feature = 4 // a new version of a program takes over its running job
-	KeptState         Feature = 4 // an ended job keeps its state, and the next job can continue from it
+	TakeOver          Feature = 4 // a new version of a program takes over the program's running job
+	KeptState         Feature = 4 // an ended job keeps its state, and the next job can continue from that state
 	WaitingSavepoints Feature = 4 // jobs that wait for processes or take no checkpoints can take savepoints
 	SeekSources       Feature = 4 // sources can seek to other positions, and detect that their topic has moved
 	FailedRecords     Feature = 4 // records that fail or end attempts are identified, and can suspend the job
@@ -46,7 +46,7 @@ const (
 	StandIns          Feature = 6 // checkpoints complete while a region is absent
 	RecordedKeyTypes  Feature = 6 // checkpoints record the type of each operator's keys
 	FatalAfterEdges   Feature = 6 // records that end attempts are also identified downstream of an exchange
-	PurgeGenerations  Feature = 6 // purging a job also drops the state of the jobs that it replaced
+	PurgeGenerations  Feature = 6 // purging a job also drops the state of the jobs that the purged job replaced
 	AccessRules       Feature = 7 // access rules control who may do what
 	Draining          Feature = 7 // subtasks leave a stopping node at a checkpoint
 	WatermarkLinks    Feature = 7 // watermarks of sources can be aligned, or follow a sink
@@ -59,7 +59,7 @@ const (
 	HostRestores      Feature = 8 // subtasks wait for their hosts to restore state
 	LostHostLimit     Feature = 8 // a job is suspended if it repeatedly loses its hosts without progress
 	MemorySuspension  Feature = 8 // a node without enough memory suspends a job on any backend
-	CancelByName      Feature = 8 // cancelling a job by name also reaches the job that has taken over from it
+	CancelByName      Feature = 8 // cancelling a job by name also reaches the job's successor after a take-over
 	ReorderedInputs   Feature = 8 // records in flight follow an input whose position in the operator has changed
 	IncrementalFiles  Feature = 8 // checkpoints are incremental by default
 	Connectors        Feature = 9 // sources and sinks other than Kafka, and permissions for their locations
@@ -67,7 +67,7 @@ const (
 
 	SharedFiles          Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers are supported
 	AutoBackend          Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves unspecified
-	UserSnapshotFailures Feature = 10 // a checkpoint failure in user code is recorded as an exception of the class USER, with its stack
+	UserSnapshotFailures Feature = 10 // a checkpoint failure in user code is recorded as an exception of the class USER, with a stack trace
 
 	Withdrawals     Feature = 11 // provisional results can be withdrawn
 	KeptWindows     Feature = 11 // windows are kept for a later run when the input ends, and late outputs follow data time

@@ -38,7 +38,7 @@ func normalizeBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		return invalid("state_backend.name", fmt.Sprintf("the state backend name %s must have 1 to 128 of the characters A-Z a-z 0-9 . _ -, and start with a letter", coordinator.Quote(b.Name)))
 	}
 	if b.Name != coordinator.MemoryBackend {
-		b.MemoryMaxSize = 0 // only the memory backend uses this setting, so it must not make specifications differ
+		b.MemoryMaxSize = 0 // only the memory backend uses this setting, so a difference in it must not count for other backends
 		return checkOptions(b)
 	}
 	b.Options = nil

@@ -66,8 +66,9 @@ func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
 	return defaultMaxParallelism
 }
 
-// InheritKeyGroups gives each operator without a declared max parallelism the value that it had in the earlier job. If the operator
-// now has more subtasks than that, its max parallelism is raised to match, and a later check refuses to restore its state.
+// InheritKeyGroups gives each operator without a declared max parallelism the max parallelism that the operator had in the earlier
+// job. If the operator now has more subtasks than the inherited value, the max parallelism is raised to match. A later check then
+// refuses to restore the operator's state.
 func InheritKeyGroups(spec, submitted *holdfastv1.JobSpec, was []*holdfastv1.Operator) {
 	for i, o := range spec.Operators {
 		if submitted.Operators[i].MaxParallelism != 0 {

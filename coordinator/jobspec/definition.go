@@ -74,9 +74,9 @@ func dropDefinitions(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepUndefined lets a process that reconnects after a cluster upgrade join its running job, instead of replacing the job with a
-// new version. It removes the withdrawal settings, or all window and join definitions, from s if that makes s equal to the running
-// job's specification.
+// KeepUndefined removes the withdrawal settings, or all window and join definitions, from s if the removal makes s equal to the
+// running job's specification. This lets a process that reconnects after a cluster upgrade join its running job, instead of
+// replacing the job with a new version.
 func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	if coordinator.SameShape(s, running) {
 		return s
@@ -116,8 +116,8 @@ var kindNames = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN:         "a built-in operator",
 }
 
-// CheckDefinition refuses an operator that cannot take over the windows or joined values of its predecessor. State without a
-// definition comes from a release that stored none, and adopts the first definition that it is given.
+// CheckDefinition refuses an operator that cannot take over the windows or joined values of its predecessor. Older releases stored
+// no definition with the state. Such state adopts the definition of the first operator that restores it.
 func CheckDefinition(was, now *holdfastv1.Operator) *holdfastv1.Error {
 	what := definitionChange(was.GetDefinition(), now.GetDefinition())
 	if what == "" && was.GetDefinition() != nil {
@@ -233,8 +233,8 @@ func describeWindows(w *holdfastv1.WindowDefinition) string {
 	return strings.Join(words, " ")
 }
 
-// IgnoresValues reports whether the type of a state may change because only the keys of its entries matter. That holds for the
-// "unmatched" state of an interval join, for which older clients used different value types.
+// IgnoresValues reports whether the type of a state may change because only the keys of the state's entries matter. That holds for
+// the "unmatched" state of an interval join, for which older clients used different value types.
 func IgnoresValues(was, now *holdfastv1.Operator, state string) bool {
 	return state == "unmatched" && was.GetDefinition() == nil && now.GetDefinition().GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN
 }

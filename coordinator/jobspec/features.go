@@ -38,7 +38,8 @@ var since = map[protoreflect.FullName]feature.Feature{
 // validate such fields, and newer nodes would otherwise act on them.
 const discardUnknown = 2
 
-// checkSince refuses settings that need a higher cluster version, because nodes of an older build would not understand them.
+// checkSince refuses settings that need a higher cluster version, because nodes of an older build would not understand those
+// settings.
 func checkSince(s *holdfastv1.JobSpec, version uint32) (refused *holdfastv1.Error) {
 	check := func(name protoreflect.FullName) {
 		if v := since[name].Version(); v > version && refused == nil {

@@ -19,9 +19,9 @@ func dropKeyTypes(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepKeyTypes copies the running job's key types into s, because not every client knows its key types, and programs with different
-// clients may run the same job. It does nothing if the specifications differ in any other way, or if a key type in s contradicts
-// one that the running job declares or has seen.
+// KeepKeyTypes copies the running job's key types into s. This is needed because programs with different clients may run the same
+// job, and not every client knows the key types. KeepKeyTypes does nothing if the specifications differ in any other way, or if a
+// key type in s contradicts a type that the running job declares or has seen.
 func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	a, b := proto.CloneOf(s), proto.CloneOf(running)
 	dropKeyTypes(a)
@@ -50,7 +50,7 @@ func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	}
 }
 
-// KeyType returns the type of an operator's keys, or "" if it is not known.
+// KeyType returns the type of an operator's keys, or "" if the type is not known.
 func KeyType(o *holdfastv1.Operator) string { return coordinator.DeclaredKeyType(o) }
 
 // SameKeys reports whether state that was stored under keys of one type can be found with keys of the other type. A string and its

@@ -1,6 +1,7 @@
-// Package jobspec validates and normalizes job specifications. The node that receives a submission normalizes it for the current
-// cluster version, and the log stores the result. The replicated machine must not import this package. A release may therefore
-// change these rules freely, provided that its output for an older cluster version is understood by builds of that version.
+// Package jobspec validates and normalizes job specifications. The node that receives a submission normalizes the specification for
+// the current cluster version, and the log stores the result. The replicated machine must not import this package. A release may
+// therefore change these rules freely, provided that a specification normalized for an older cluster version can still be
+// understood by builds of that version.
 package jobspec
 
 import (
@@ -33,7 +34,8 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	}
 	s := proto.CloneOf(in)
 	if !feature.DeclaredKeyTypes.EnabledAt(version) {
-		// Clients cannot know whether the cluster supports key types, and work without them.
+		// Clients cannot know whether the cluster supports key types. Dropping the types is safe, because clients also work without
+		// them.
 		dropKeyTypes(s)
 	}
 	if !feature.ManagedTopics.EnabledAt(version) {
@@ -46,7 +48,7 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	if !feature.WatermarkLinks.EnabledAt(version) {
 		for _, o := range s.Operators {
 			if o.GetWatermarks() != nil {
-				o.Watermarks.FollowsSink = "" // also optional: without it, the records' timestamps drive event time
+				o.Watermarks.FollowsSink = "" // also optional: without this setting, the records' timestamps drive event time
 			}
 		}
 	}

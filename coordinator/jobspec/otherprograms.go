@@ -11,9 +11,9 @@ import (
 )
 
 // An operator that runs elsewhere has its function in another program, possibly in another language. The specification therefore
-// declares the types on the edges between the programs, and both programs must match them.
+// declares the types on the edges between the programs, and both programs must match these types.
 
-// checkElsewhere refuses an operator that runs in another program if that program could not understand its records.
+// checkElsewhere refuses an operator that runs in another program if that program could not understand the operator's records.
 func checkElsewhere(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	if o.Elsewhere == nil {
 		return nil
@@ -59,7 +59,7 @@ func Attach(s *holdfastv1.JobSpec, wanted []*holdfastv1.AttachedOperator) (found
 	return found, "", nil
 }
 
-// `unlike` describes how an attaching program's operator differs from the job's declaration of it, or returns "".
+// `unlike` describes how an attaching program's operator differs from the job's declaration of that operator, or returns "".
 func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 	types, given := o.Elsewhere, w.GetTypes()
 	switch key := KeyType(o); {

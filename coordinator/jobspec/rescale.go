@@ -92,7 +92,8 @@ func (j Running) mayHave(declared *holdfastv1.JobSpec, o *holdfastv1.Operator, p
 	return nil
 }
 
-// KeepMaxParallelism gives each operator without a declared max parallelism the max parallelism of its state in the running job.
+// KeepMaxParallelism gives each operator without a declared max parallelism the max parallelism that the operator's state has in
+// the running job.
 func KeepMaxParallelism(spec, submitted, running *holdfastv1.JobSpec) *holdfastv1.Error {
 	was := map[string]*holdfastv1.Operator{}
 	for _, o := range running.GetOperators() {

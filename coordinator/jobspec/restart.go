@@ -76,7 +76,7 @@ func exponential(e *holdfastv1.ExponentialDelay) *holdfastv1.RestartStrategy {
 	return &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_ExponentialDelay{ExponentialDelay: e}}
 }
 
-// checkStrategy validates an exponential-delay strategy. Its comparisons are written so that NaN fails them.
+// checkStrategy validates an exponential-delay strategy. The comparisons are written so that NaN is rejected.
 func checkStrategy(x *holdfastv1.ExponentialDelay) *holdfastv1.Error {
 	if x == nil || x.BackoffMultiplier >= 1 && x.BackoffMultiplier <= maxMultiplier &&
 		x.JitterFactor >= 0 && x.JitterFactor <= 1 && x.MaxBackoffMs >= x.InitialBackoffMs {

@@ -9,8 +9,8 @@ import (
 )
 
 // ShiftedResults returns a warning for each left interval join whose results reach an event-time window. An unmatched value may
-// land in a later window than the user expects. A query would use the value's own timestamp, but the join learns that the value is
-// unmatched only at the end of the interval.
+// land in a later window than the user expects. An SQL query would use the value's own timestamp, but the join learns that the
+// value is unmatched only at the end of the interval.
 func ShiftedResults(s *holdfastv1.JobSpec) (warnings []string) {
 	joinBefore := map[string]*holdfastv1.Operator{}
 	for _, o := range s.Operators {

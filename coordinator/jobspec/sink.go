@@ -55,8 +55,8 @@ func CheckPublished(k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	return checkPublished(&holdfastv1.Operator{Sink: k}, "topics")
 }
 
-// checkPublished validates a sink whose output the hosts publish. The node that receives the submission separately checks that its
-// producer understands the properties.
+// checkPublished validates a sink whose output the hosts publish. The node that receives the submission separately checks that the
+// node's producer understands the sink's properties.
 func checkPublished(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	k, bytes := o.Sink, 0
 	for name, value := range k.Properties {

@@ -94,7 +94,7 @@ func normalizeDescriptor(d *holdfastv1.StateDescriptor) string {
 	return normalizeTTL(d)
 }
 
-// normalizeMigrates checks the older versions of a type and sorts them.
+// normalizeMigrates checks the older versions of a type and sorts those versions.
 func normalizeMigrates(d Typed) string {
 	older := d.GetMigrates()
 	slices.SortFunc(older, func(a, b *holdfastv1.MigratedType) int { return cmp.Compare(a.GetTypeVersion(), b.GetTypeVersion()) })

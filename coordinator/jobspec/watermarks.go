@@ -15,7 +15,7 @@ const defaultIdleMs, defaultQuietMs = 5_000, 10_000
 const maxGroupBytes = 255
 
 // normalizeWatermarks validates the watermark strategies of a job's sources. Event time is the minimum over all sources, so either
-// all of them have a strategy or none does.
+// all sources have a strategy or none does.
 func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	s.MaxIdleLagMs = min(s.MaxIdleLagMs, longestMs)
 	if e := normalizeDefinitions(s); e != nil {
@@ -67,7 +67,7 @@ func needsTimestamps(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		}
 		for _, in := range o.Inputs {
 			// The results of a plain table join take their timestamps from the stream. The results of processing-time windows take
-			// theirs from the clock.
+			// their timestamps from the clock.
 			timeless := in.Table && o.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || o.Definition.GetWindows().GetProcessingTime()
 			if src := untimed[in.OperatorUid]; src != nil && !timeless {
 				untimed[o.Uid] = src

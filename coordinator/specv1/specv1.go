@@ -1,7 +1,7 @@
 // Package specv1 normalizes job specifications by the rules of cluster version 1, exactly as that version's first release did
-// (commit 7dd8138). Log entries of that version hold the specification as the program sent it, and every node must derive the same
-// job from it. This package must therefore never change, and must not depend on anything that can change: neither tables generated
-// from the protos nor constants of other packages.
+// (commit 7dd8138). Log entries of that version hold the specification in the form that the program sent, and every node must
+// derive the same job from that specification. This package must therefore never change, and must not depend on anything that can
+// change: neither tables generated from the protos nor constants of other packages.
 package specv1
 
 import (
@@ -39,7 +39,7 @@ const (
 	defaultInline         = 20 << 10
 )
 
-// The highest number of each enum. 0 is its unspecified value.
+// The highest number of each enum. In every enum, 0 is the unspecified value.
 const (
 	lastStateKind         = holdfastv1.StateKind_STATE_KIND_AGGREGATING
 	lastPartitioning      = holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED
@@ -63,7 +63,7 @@ var (
 )
 
 // Normalize returns a copy of a specification with defaults filled in. `refused` names the field that makes the specification
-// invalid, or is "" if it is valid.
+// invalid, or is "" if the specification is valid.
 func Normalize(in *holdfastv1.JobSpec) (out *holdfastv1.JobSpec, refused string) {
 	if in == nil {
 		return nil, "spec"
@@ -200,7 +200,7 @@ func restartStrategy(s *holdfastv1.JobSpec) string {
 			s.RestartStrategy = exponentialDelay(&holdfastv1.ExponentialDelay{})
 		}
 	}
-	// The comparisons are written so that NaN fails them.
+	// The comparisons are written so that NaN is rejected.
 	if x := s.RestartStrategy.GetExponentialDelay(); x != nil && !(x.BackoffMultiplier >= 1 && x.BackoffMultiplier <= maxMultiplier &&
 		x.JitterFactor >= 0 && x.JitterFactor <= 1 && x.MaxBackoffMs >= x.InitialBackoffMs) {
 		return "restart_strategy"
@@ -250,7 +250,7 @@ func operators(s *holdfastv1.JobSpec) string {
 		return "operators"
 	}
 	seen := map[string]*holdfastv1.Operator{}
-	head := map[string]string{} // maps each operator to the source whose subtask runs it
+	head := map[string]string{} // maps each operator to the source whose subtask runs that operator
 	states, unkeyed, groups, subtasks := 0, 0, 0, 0
 	for _, o := range s.Operators {
 		field := "operators"
@@ -387,7 +387,7 @@ func chained(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, head 
 	return true
 }
 
-// `guarantees` refuses settings that need checkpoints if the job takes none, or takes them in the wrong mode.
+// `guarantees` refuses settings that need checkpoints if the job takes no checkpoints, or uses the wrong checkpoint mode.
 func guarantees(s *holdfastv1.JobSpec) string {
 	for _, o := range s.Operators {
 		needs := o.Sink.GetDeliveryGuarantee() > holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE || len(o.OperatorStates) > 0

@@ -2,8 +2,8 @@ package budget
 
 import "sync/atomic"
 
-// Account tracks the memory that one holder uses for a job. Only one goroutine at a time may change it, but any goroutine may call
-// Err.
+// Account tracks the memory that one holder uses for a job. Only one goroutine at a time may change the account, but any goroutine
+// may call Err.
 type Account struct {
 	b   *Budget
 	job string
@@ -16,7 +16,7 @@ type Account struct {
 	room   int64
 	closed bool
 	excess atomic.Pointer[Excess]
-	// `idle` is set if the job does not run on this node. The budget's mu guards it.
+	// `idle` is set if the job does not run on this node. The budget's mu guards this field.
 	idle bool
 }
 
@@ -24,7 +24,7 @@ type Account struct {
 // all jobs share.
 func (b *Budget) Open(job string, use Use) *Account { return b.open(&Account{job: job, use: use}) }
 
-// OpenKept opens an account for memory that stays in use when the job is suspended, such as the only copy of its state.
+// OpenKept opens an account for memory that stays in use when the job is suspended, such as the only copy of the job's state.
 func (b *Budget) OpenKept(job string, use Use) *Account {
 	return b.open(&Account{job: job, use: use, kept: true})
 }
@@ -70,8 +70,8 @@ func (a *Account) Err() error {
 const leastRoom = 256 << 10
 
 // Room returns how many bytes a cache may hold now, at most `wanted`. Caches share a quarter of the budget, and less when jobs need
-// more than three quarters. While that shared part has room, any cache may grow. When it is full, caches that hold more than an
-// equal share must shrink.
+// more than three quarters. While that shared part has room, any cache may grow. When the shared part is full, caches that hold
+// more than an equal share must shrink.
 func (a *Account) Room(wanted int64) int64 {
 	if a == nil || a.closed {
 		return wanted
@@ -85,8 +85,8 @@ func (a *Account) Room(wanted int64) int64 {
 	return a.room
 }
 
-// SetRunning records whether the account's job is running. It is meant for accounts from OpenKept. When the job runs again, its
-// earlier Excess is cleared.
+// SetRunning records whether the account's job is running. SetRunning is meant for accounts from OpenKept. When the job runs again,
+// its earlier Excess is cleared.
 func (a *Account) SetRunning(running bool) {
 	if a == nil {
 		return

@@ -1,9 +1,9 @@
 // Package budget shares the memory of a node among its jobs, so that no job can make the node run out of memory.
 //
-// Every holder of memory for a job opens an [Account] and keeps it up to date. There are four kinds of memory:
+// Every holder of memory for a job opens an [Account] and keeps the account up to date. There are four kinds of memory:
 //
-//   - Memory that a job needs, such as its state. When the total exceeds the budget, the job that holds the most must stop. Its
-//     accounts then return an [Excess], and [Budget.Excesses] tells the node to suspend it.
+//   - Memory that a job needs, such as its state. When the total exceeds the budget, the job that holds the most must stop. That
+//     job's accounts then return an [Excess], and [Budget.Excesses] tells the node to suspend the job.
 //   - Caches, which shrink to [Account.Room].
 //   - Requests, which wait until they fit into [Budget.ForRequests].
 //   - The memory of readers and publishers, which shrinks or waits: see [Buffer].
@@ -43,8 +43,8 @@ const WarnPercent = 80
 type Budget struct {
 	node  string
 	limit int64
-	// `needed` counts the bytes that accounts cannot release, `cached` counts the bytes in their caches, and `taken` counts the
-	// bytes that requests hold.
+	// `needed` counts the bytes that accounts cannot release, `cached` counts the bytes in caches, and `taken` counts the bytes
+	// that requests hold.
 	needed, cached, taken atomic.Int64
 	// `caches` is the number of open accounts that have called Room.
 	caches  atomic.Int64
@@ -98,7 +98,7 @@ type Holding struct {
 // Needed returns how much of the budget is held by memory that cannot be evicted.
 func (b *Budget) Needed() int64 { return b.needed.Load() }
 
-// Largest returns the job that needs the most memory, and the number of bytes that it needs.
+// Largest returns the job that needs the most memory, and the number of bytes that this job needs.
 func (b *Budget) Largest() (job string, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

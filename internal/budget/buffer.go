@@ -16,11 +16,11 @@ const turnPatience = 5 * time.Minute
 
 // buffers is the part of a budget that readers and publishers share.
 type buffers struct {
-	// `turn` is a semaphore. Only the holder that has acquired it may exceed the part of the budget that is set aside for large
-	// records.
+	// `turn` is a semaphore. Only the holder that has acquired the semaphore may exceed the part of the budget that is set aside
+	// for large records.
 	turn chan struct{}
 
-	// mu guards the following fields, and all holders and their buffers. It is taken before the budget's lock.
+	// mu guards the following fields, and all holders and their buffers. mu is taken before the budget's lock.
 	mu sync.Mutex
 	// `held` is the number of bytes that Fit and Await have granted. `awaited` is the part that Await has granted to holders
 	// without the turn.
@@ -49,7 +49,7 @@ type Buffer struct {
 type holderKey struct{}
 
 // Hold opens an account for a reader or publisher. The holder's components get their buffers from the returned context, and stop
-// waiting when that context ends. Closing the returned buffer releases the memory of all those buffers.
+// waiting when that context ends. Closing the returned buffer releases the memory of all of the holder's buffers.
 func (b *Budget) Hold(ctx context.Context, job string, use Use) (context.Context, *Buffer) {
 	if b == nil {
 		return ctx, nil
@@ -156,7 +156,7 @@ func (u *Buffer) Err() error {
 	return u.of.account.Err()
 }
 
-// Close gives back the memory of all buffers of the holder. Later calls of their methods charge nothing.
+// Close gives back the memory of all buffers of the holder. Later calls on those buffers charge nothing.
 func (u *Buffer) Close() {
 	if u == nil {
 		return
@@ -166,8 +166,8 @@ func (u *Buffer) Close() {
 	u.of.account.Close()
 }
 
-// `change` adds the given amounts to the holder's totals, and ends the holder's turn if it holds no large record. The caller holds
-// the lock.
+// `change` adds the given amounts to the holder's totals, and ends the holder's turn if the holder has no large record left. The
+// caller holds the lock.
 func (h *holder) change(fitted, awaited int64) {
 	p := &h.account.b.buffers
 	if !h.account.closed {

@@ -8,8 +8,8 @@ type Excess struct {
 	// Use names what the job needs the most memory for. Bytes is the job's total need, and Limit is the size of the budget.
 	Use          Use
 	Bytes, Limit int64
-	// `waited` is set if a large record would fit, but its reader timed out waiting for other readers to release their large
-	// records.
+	// `waited` is set if a large record would fit, but the record's reader timed out waiting for other readers to release their
+	// large records.
 	waited bool
 }
 
@@ -47,7 +47,7 @@ func (e *Excess) Metadata() map[string]string {
 // Found returns a channel that receives a value when Excesses has a new result.
 func (b *Budget) Found() <-chan struct{} { return b.found }
 
-// Excesses returns the jobs that were told to stop since the last call. The caller suspends them.
+// Excesses returns the jobs that were told to stop since the last call. The caller suspends those jobs.
 func (b *Budget) Excesses() []*Excess {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,10 +56,10 @@ func (b *Budget) Excesses() []*Excess {
 	return found
 }
 
-// Allowance returns how many bytes the running jobs may use together under `limit`, given that suspended jobs still hold `held`
-// bytes. A job is suspended when it has filled the limit, so the memory that it keeps would stop all other jobs if the limit stayed
-// the same. Each suspended job therefore raises the limit by half of the remaining distance to 125 %. The running jobs get at least
-// the latest increase, even if the suspended jobs have overshot.
+// Allowance returns how many bytes the running jobs may use together, given `limit` and the `held` bytes that suspended jobs still
+// hold. Each suspended job raises the effective limit by half of the remaining distance to 125 % of `limit`. The running jobs
+// always get at least the latest increase, even if the suspended jobs have overshot the limit. The limit must rise because a job is
+// suspended only after filling it, so the memory that the job keeps would otherwise stop all other jobs.
 func Allowance(limit, held int64, suspended int) int64 {
 	left := limit / 4 >> min(suspended, 62)
 	if suspended == 0 {

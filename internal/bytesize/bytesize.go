@@ -3,7 +3,7 @@ package bytesize
 
 import "fmt"
 
-// Format formats a byte count in the largest binary unit that it reaches, such as "512 B" or "1.5 GiB".
+// Format formats a byte count in the largest binary unit that does not exceed the count, such as "512 B" or "1.5 GiB".
 func Format(bytes uint64) string {
 	const step = 1024
 	if bytes < step {

@@ -29,7 +29,7 @@ type Command struct {
 }
 
 // spawner returns a channel whose functions run on one thread that never ends. Children are started there, because the kernel sends
-// the parent-death signal when the forking thread ends, not when its process ends.
+// the parent-death signal when the forking thread ends, not when the whole parent process ends.
 var spawner = sync.OnceValue(func() chan<- func() {
 	work := make(chan func())
 	go func() {

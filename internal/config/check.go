@@ -15,7 +15,7 @@ import (
 // Conflict describes a value that is invalid, by itself or together with another one.
 type Conflict struct {
 	Key string
-	// With names the other key in the conflict. It is empty if the value is invalid by itself.
+	// With names the other key in the conflict. With is empty if the value is invalid by itself.
 	With    string
 	Message string
 	// Needs names a key that must be set before the conflict can be decided.
@@ -161,7 +161,7 @@ func (t TLS) conflicts() []Conflict {
 	return out
 }
 
-// splitAddress returns the host of an address, or a description of its problem.
+// splitAddress returns the host of an address, or a description of what is wrong with the address.
 func splitAddress(address string) (host, problem string) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

@@ -5,7 +5,7 @@
 //
 //   - `key` is the name, and `old` lists former names, separated by commas
 //   - `default` is the default in the key's own syntax; `derived` instead describes how the value follows from other settings
-//   - `values` lists the allowed words with their aliases (name=alias|alias); `open` describes any other allowed name, which
+//   - `values` lists the allowed words and each word's aliases (name=alias|alias); `open` describes any other allowed name, which
 //     consists of letters, digits, - and _
 //   - `syntax` is "directory" for the URL of a directory, or "join" for true, false or a list of addresses
 //   - `min` and `max` are the bounds, and `why` explains the maximum; `zero` allows 0 below the minimum; `nearest` replaces a
@@ -13,7 +13,7 @@
 //   - `group` starts a titled group of keys, which extends to the next `group` tag
 //   - `own` marks a key whose value differs from node to node
 //   - `since` is the version that introduced the key, unless that is the first release
-//   - `about` describes the key, and its first sentence is the help of the flag; `secret` hides the value
+//   - `about` describes the key, and the first sentence of the description is the flag's help text; `secret` hides the value
 package config
 
 import (
@@ -104,10 +104,11 @@ type TLSPeer struct {
 type State struct {
 	Directory string          `key:"state.directory" group:"Storage" derived:"the subdirectory state of data-dir" own:"true" about:"Directory for the working state of state backends. It is kept in the subdirectory holdfast-state. Only copies of checkpoint files survive a restart there, and they may be lost without harm. Each node needs its own."`
 	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/deployment.md."`
-	// DiskMaxSize limits the disk space for the files of jobs. If it is 0, the limit is derived from the free disk space.
+	// DiskMaxSize limits the disk space for the files of jobs. If DiskMaxSize is 0, the limit is derived from the free disk space.
 	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/operations.md."`
 	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Standby copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/large-state.md."`
-	// MemoryBudget limits the memory that jobs may use on the node. If it is 0, the budget is derived from the Go heap size.
+	// MemoryBudget limits the memory that jobs may use on the node. If MemoryBudget is 0, the budget is derived from the Go heap
+	// size.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
 	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"Time for which the state of a job that was cancelled or has failed can still be had. See docs/savepoints.md. 0 s: it is deleted at once."`
 	// TransferThreads is an option of the rocksdb backend. Its key has the same name as in Flink.
@@ -197,8 +198,8 @@ type Debug struct {
 	NoFsync bool `key:"debug.no-fsync" default:"false" about:"Never wait for the disk, only for tests and benchmarks. Acknowledged data is lost if the machine crashes before writing it."`
 }
 
-// Job holds the defaults for settings that a job's program does not set itself. From the job settings in its own configuration, a
-// node applies only the checkpoint directory.
+// Job holds the defaults for settings that a job's program does not set itself. If a node's own configuration contains job
+// settings, the node applies only the checkpoint directory.
 type Job struct {
 	StateBackend  string          `key:"state.backend.type" group:"State" old:"state.backend" derived:"rocksdb if checkpoints go to a directory, else memory" values:"memory=jobmanager,filesystem=hashmap,rocksdb=forst" open:"the name of a factory that the nodes have" about:"Where working state lives. memory: in the memory of all nodes, replicated; filesystem: on the heap of the node that hosts the subtask; rocksdb: on that node's disk."`
 	MemoryMaxSize flinkunits.Size `key:"state.memory.max-size" default:"5 mb" min:"1 bytes" max:"64 gb" about:"Largest size of one named state in one subtask, with the memory backend. Keys and values count. A job that names no backend gets memory if it sets this key, and otherwise has no such limit."`

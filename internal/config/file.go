@@ -136,8 +136,8 @@ func plainText(data []byte) []byte {
 // text is not valid YAML.
 var ignoredLineRE = regexp.MustCompile(`^([\w$][\w$.-]*):[ \t]+(\S.*)`)
 
-// `retry` parses an invalid YAML file again without the lines of keys that have no effect, and reports whether the rest is valid.
-// Those lines become comments, so that line numbers stay the same.
+// `retry` parses an invalid YAML file again, leaving out the keys that have no effect, and reports whether the rest is valid. The
+// lines of those keys are turned into comments, so that line numbers stay the same.
 func (f *file) retry(data []byte) bool {
 	again := &file{name: f.name, seen: map[string]int{}}
 	var rest []byte
@@ -176,7 +176,8 @@ func firstBinary(data []byte) int {
 	return -1
 }
 
-// decode returns the file's only YAML document, or nil if it is missing or empty. Any error has already been recorded as a problem.
+// decode returns the file's only YAML document, or nil if the document is missing or empty. Any error has already been recorded as
+// a problem.
 func (f *file) decode(data []byte) (*yaml.Node, error) {
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, second yaml.Node

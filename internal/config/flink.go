@@ -108,7 +108,7 @@ type ignoredKey struct {
 	line         int // 0: not in a file
 }
 
-// noteIgnored returns one line for each group of keys with the same advice, in the order in which they were found.
+// noteIgnored returns one line for each group of keys with the same advice, in the order in which the keys were found.
 func noteIgnored(place string, keys []ignoredKey) []string {
 	var advices []string
 	byAdvice := map[string][]string{}

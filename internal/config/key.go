@@ -20,7 +20,7 @@ const (
 	ScopeJob  Scope = "job"
 )
 
-// Key describes one configuration key, as defined by the tags of its field.
+// Key describes one configuration key, as defined by the tags of the key's struct field.
 type Key struct {
 	// Name is the key, and Old lists its former names.
 	Name string
@@ -32,12 +32,12 @@ type Key struct {
 	// Default is written in the key's own syntax. Derived describes in words the value that applies instead when the key is not
 	// set.
 	Default, Derived string
-	// Values lists the allowed words. If it is nil, any text is allowed.
+	// Values lists the allowed words. If Values is nil, any text is allowed.
 	Values []Word
 	// Min and Max are bounds in the key's own syntax, or empty.
 	Min, Max string
-	// Since is the version that introduced the key, or empty for the first release. About describes the key, and its first sentence
-	// serves as a summary.
+	// Since is the version that introduced the key, or empty for the first release. About describes the key, and the first sentence
+	// of About serves as a summary.
 	Since, About string
 	// Group is the title of the keys that the reference page lists together.
 	Group string
@@ -52,20 +52,19 @@ type Key struct {
 	why    string
 	syntax string
 	zero   bool
-	// zeroWord is the word for the value 0 of a number. If it is empty, 0 is written as a digit.
+	// zeroWord is the word for the value 0 of a number. If zeroWord is empty, 0 is written as a digit.
 	zeroWord string
 	nearest  bool
 	index    []int
 }
 
-// Word is a value of a key, with other spellings of it.
+// Word is one allowed value of a key, together with the value's other spellings.
 type Word struct {
 	Name    string
 	Aliases []string
 }
 
-// Keys lists every key in the order of the reference page. The caller must not
-// change it.
+// Keys lists every key in the order of the reference page. The caller must not change the list.
 func Keys() []*Key { return allKeys() }
 
 var allKeys = sync.OnceValue(func() []*Key {

@@ -34,7 +34,8 @@ type Sources struct {
 	Reader Reader
 	// File is the name of the configuration file, or empty.
 	File string
-	// FileText, if not nil, is used as the content of File instead of reading it, as for a program in the simple mode.
+	// FileText, if not nil, is used as the content of File, and the file is not read. A program in the simple mode supplies its
+	// configuration this way.
 	FileText []byte
 	// Environ is an environment in the format of os.Environ.
 	Environ []string

@@ -8,7 +8,7 @@ import (
 // SourceKind says what kind of place a value came from.
 type SourceKind string
 
-// The kinds of sources, in order of rising precedence. A program's own calls override all of them.
+// The kinds of sources, in order of rising precedence. A program's own calls override all of these sources.
 const (
 	SourceDefault     SourceKind = "default"
 	SourceFile        SourceKind = "file"
@@ -68,7 +68,7 @@ func (p Problem) Error() string {
 	return strings.Join(append(parts, p.Message), ": ")
 }
 
-// Problems lists all problems that were found: those of files first, then variables, then flags.
+// Problems lists all problems that were found: first the problems in files, then in variables, then in flags.
 type Problems []Problem
 
 // Error implements error. Several problems are put on separate lines.

@@ -58,7 +58,8 @@ type advice struct {
 	Do   string
 }
 
-// `advices` groups the Flink keys that have no effect by their advice. Keys without a substitute come first.
+// `advices` groups the Flink keys that have no effect, so that keys with the same advice are listed together. Keys without a
+// substitute come first.
 func advices() []advice {
 	var out []advice
 	table := flinkKeys().Ignored
@@ -74,7 +75,7 @@ func advices() []advice {
 	return out
 }
 
-// clientKey is a key as clients in other languages read it: the tags of its field.
+// clientKey describes a key for clients in other languages. It holds the tags of the key's struct field.
 type clientKey struct {
 	Scope  Scope      `json:"scope"`
 	Type   string     `json:"type"`
@@ -91,8 +92,8 @@ type clientKey struct {
 	Secret   bool   `json:"secret,omitempty"`
 }
 
-// ClientKeys returns, as JSON, the table with which a client in another language validates a configuration as this package does. It is checked
-// in as clients/python/holdfast/keys.json.
+// ClientKeys returns, as JSON, the table with which a client in another language validates a configuration as this package does.
+// The table is checked in as clients/python/holdfast/keys.json.
 func ClientKeys() []byte {
 	data := struct {
 		About     string               `json:"about"`

@@ -141,7 +141,8 @@ var openRE = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 // directorySchemes lists the allowed schemes of directories. s3a and s3p are the names that Flink's plugins use for s3.
 var directorySchemes = []string{"file", "s3", "s3a", "s3p", "hdfs"}
 
-// checkDirectory checks the scheme of a directory's URL. The nodes validate the rest, because only they know what they allow.
+// checkDirectory checks the scheme of a directory's URL. The nodes validate the rest, because only a node knows which directories
+// it allows.
 func checkDirectory(text string) error {
 	scheme, rest, ok := strings.Cut(text, ":")
 	switch scheme = strings.ToLower(scheme); {
@@ -160,7 +161,7 @@ func either(words []string) string {
 	return strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
 }
 
-// boundsError is a value beyond a bound of its key.
+// boundsError reports a value that is outside the bounds of its key.
 type boundsError struct {
 	message string
 	// `bound` is the nearest allowed value. It is set only for keys that replace an out-of-range value instead of failing.

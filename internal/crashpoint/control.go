@@ -26,10 +26,10 @@ const (
 	Count Action = "count"
 	// Kill ends the process with SIGKILL.
 	Kill Action = "kill"
-	// Pause blocks the goroutine at the point, with any locks that it holds, until [Control.Release]. The rest of the process
-	// continues.
+	// Pause blocks the goroutine at the point, with any locks that the goroutine holds, until [Control.Release]. The rest of the
+	// process continues.
 	Pause Action = "pause"
-	// Stop sends SIGSTOP to the whole process. [Control.Release] and SIGCONT resume it.
+	// Stop sends SIGSTOP to the whole process. [Control.Release] and SIGCONT resume the process.
 	Stop Action = "stop"
 )
 
@@ -40,7 +40,7 @@ type Order struct {
 	// Nth selects the hit at which the action is taken. Hits are counted from now on, across all processes, starting at 1. 0 means
 	// 1.
 	Nth int `json:"nth"`
-	// Pid selects the process whose hits count. If it is 0, all processes count.
+	// Pid selects the process whose hits count. If Pid is 0, all processes count.
 	Pid int `json:"pid"`
 }
 
@@ -55,7 +55,7 @@ type Meeting struct {
 // Control is the test's side of the crash points. It is safe for concurrent use, and processes may start and end at any time.
 type Control struct{ dir string }
 
-// NewControl creates a directory, and returns a Control that works through it.
+// NewControl creates a directory, and returns a Control that uses that directory.
 func NewControl(dir string) (*Control, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create the directory of the crash points: %w", err)
@@ -72,7 +72,8 @@ func (c *Control) Arm(o Order) error {
 	return c.locked(func() error { return c.write(o) })
 }
 
-// Disarm withdraws the order for a point. It returns false if there is none, perhaps because it was followed.
+// Disarm withdraws the order for a point. It returns false if there is no order, perhaps because the order has already been carried
+// out.
 func (c *Control) Disarm(p Point) (was bool, err error) {
 	err = c.locked(func() error {
 		err := os.Remove(c.orderFile(p))
@@ -121,8 +122,8 @@ func (c *Control) Followed(p Point) (m Meeting, ok bool, err error) {
 	return m, ok, err
 }
 
-// `meet` records that a process has reached point p. If an order is due at this hit, `meet` removes the order and returns its
-// action. The record must be visible before the process acts.
+// `meet` records that a process has reached point p. If an order is due at this hit, `meet` removes the order and returns the
+// order's action. The record must be visible before the process acts.
 func (c *Control) meet(p Point, pid int) (m Meeting, err error) {
 	err = c.locked(func() error {
 		o, err := c.read(p)

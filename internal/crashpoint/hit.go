@@ -17,7 +17,7 @@ const Enabled = true
 var directory = sync.OnceValue(func() string { return os.Getenv(EnvDir) })
 
 // `entrance` lets only one goroutine of the process use the directory at a time. A stopped process must not hold the directory's
-// lock, or it would block all other processes.
+// lock, or the stopped process would block all other processes.
 var entrance sync.Mutex
 
 // Hit marks that the process has reached a point, and takes the action that the test has ordered there. It may never return.

@@ -2,8 +2,8 @@ package crashpoint
 
 import "slices"
 
-// Point is a named place in the code. The first word of its name is the role of the process: leader, host, operator, or the host as the
-// publisher of a sink.
+// Point is a named place in the code. The first word of the name is the role of the process: leader, host, operator, or the host as
+// the publisher of a sink.
 type Point string
 
 // The crash points of a checkpoint, in the order in which the checkpoint reaches them.
@@ -19,13 +19,13 @@ const (
 	// BarrierPassed: the host has learned that the operator has cut its state for the checkpoint.
 	BarrierPassed Point = "host-barrier-passed"
 	// OutputSafe: the sinks have confirmed all output before the cut, and CheckpointReady has not been sent yet. After a crash here
-	// the output is written again, unless the guarantee forbids it.
+	// the output is written again, unless the guarantee forbids duplicates.
 	OutputSafe Point = "operator-output-safe"
 	// ReadySent: CheckpointReady is on its way to the host.
 	ReadySent Point = "operator-ready-sent"
 	// ReadyReceived: the host has received CheckpointReady.
 	ReadyReceived Point = "host-ready-received"
-	// UploadDone: the snapshot is written, and no ack refers to it yet.
+	// UploadDone: the snapshot is written, and no ack refers to the snapshot yet.
 	UploadDone Point = "host-upload-done"
 	// AckSent: the ack is on its way to the log.
 	AckSent Point = "host-ack-sent"
@@ -45,7 +45,7 @@ const (
 const (
 	// SpoolWritten: output of an operator is in the spool, in a segment that is open.
 	SpoolWritten Point = "host-spool-written"
-	// OutputUploaded: the output for a checkpoint is durable, and no ack refers to it yet (E2).
+	// OutputUploaded: the output for a checkpoint is durable, and no ack refers to that output yet (E2).
 	OutputUploaded Point = "host-output-uploaded"
 	// OutputAcked: the ack of the output has been accepted.
 	OutputAcked Point = "host-output-acked"

@@ -59,7 +59,7 @@ func dashboard(metrics []metric) ([]byte, error) {
 	var row object
 	for _, m := range metrics {
 		if row["title"] != m.section {
-			// Collapsed, so that its queries run only when a reader opens it.
+			// The row is collapsed, so that its queries run only when a reader expands the row.
 			row = g.place(object{"type": "row", "title": m.section, "collapsed": true, "panels": []object{}}, columns, 1)
 			panels = append(panels, row)
 		}

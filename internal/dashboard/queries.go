@@ -95,10 +95,10 @@ func (m metric) view() view {
 	return v
 }
 
-// `series` returns the selector for a metric's series, the labels to group them by, and the function that combines the series of
-// several nodes.
+// `series` returns the selector for a metric's series, the labels to group the series by, and the function that combines the series
+// of several nodes.
 func (m metric) series() (selector string, by []string, combine string) {
-	// Every node reports the same values for the replicated state, so a sum would count them once per node.
+	// Every node reports the same values for the replicated state, so a sum would count each value once per node.
 	replicated := strings.HasPrefix(m.name, "holdfast_coordinator_") || strings.HasPrefix(m.name, "holdfast_keyed_") ||
 		m.name == "holdfast_stateserver_job_dropped_records_total" || m.name == "holdfast_stateserver_operator_records_total"
 	ofAJob := slices.Contains(m.labels, "job_name")
@@ -107,7 +107,7 @@ func (m metric) series() (selector string, by []string, combine string) {
 		combine = "max"
 	}
 	switch {
-	case ofAJob: // its subtasks move from node to node
+	case ofAJob: // a job's subtasks move from node to node
 		return ofJobs, m.labels, combine
 	case replicated:
 		return ofNodes, m.labels, combine
@@ -115,7 +115,7 @@ func (m metric) series() (selector string, by []string, combine string) {
 	return ofNodes, append([]string{"instance"}, m.labels...), combine
 }
 
-// `unit` returns the unit of a metric's panel. For a counter, that is the unit of its rate.
+// `unit` returns the unit of a metric's panel. For a counter, that is the unit of the counter's rate.
 func (m metric) unit() string {
 	for _, u := range []struct{ suffix, unit string }{
 		{"_bytes_total", "Bps"}, {"_seconds_total", "percentunit"}, {"_ratio", "percentunit"}, {"_seconds", "s"}, {"_bytes", "bytes"},

@@ -1,7 +1,7 @@
 // Package diskspace keeps the files of jobs from filling the disk of a node, on which the Raft log depends.
 //
-// A [Guard] knows how much jobs may use and how much each of them does use. Writers ask the Guard before they write, and wait if
-// there is no room. The Guard's owner calls [Guard.Measure] regularly and suspends the job that the result names.
+// A [Guard] knows how much disk space jobs may use, and how much each job is using. Writers ask the Guard before they write, and
+// wait if there is no room. The Guard's owner calls [Guard.Measure] regularly and suspends the job that the result names.
 package diskspace
 
 import (
@@ -32,7 +32,7 @@ type Config struct {
 	// Dir is the directory that holds the files of jobs. If the name of an entry two levels below Dir begins with a subtask's id
 	// and a dash, the entry belongs to that subtask's job.
 	Dir string
-	// Limit limits the total size of the files below Dir. If it is 0, only the file system's size limits them.
+	// Limit limits the total size of the files below Dir. If Limit is 0, the only limit is the size of the file system.
 	Limit int64
 	// JobOf returns the job of a subtask, or "". Runs reports whether a job is neither suspended nor ended.
 	JobOf func(subtask uint64) string
@@ -55,7 +55,7 @@ type Guard struct {
 	mu        sync.Mutex
 	allowance int64
 	// byJob holds the bytes of each job, and under "" the bytes of temporary files and copies. Each value is the last measurement
-	// plus the bytes written since then. `since` holds only the bytes written since then.
+	// plus the bytes written after that measurement. `since` holds only those newly written bytes.
 	byJob, since map[string]int64
 	used         int64            // the sum of byJob
 	unlinked     int64            // bytes of open files without a name
@@ -147,7 +147,7 @@ func (g *Guard) await(ctx context.Context, w *waiter) {
 	delete(g.waiting, w)
 }
 
-// Take waits until a job may write n bytes, and counts them. It returns ErrFull if ctx ends first.
+// Take waits until a job may write n bytes, and counts those bytes as used. It returns ErrFull if ctx ends first.
 func (g *Guard) Take(ctx context.Context, job string, n int) error {
 	if g == nil {
 		return nil
@@ -165,7 +165,7 @@ func (g *Guard) Take(ctx context.Context, job string, n int) error {
 }
 
 // TakeTemporary counts n bytes of a file that belongs to no job, such as a download for a savepoint. No job can be suspended to
-// make room for such a file, so it returns ErrFull if a fresh measurement shows no room.
+// make room for such a file, so TakeTemporary returns ErrFull if a fresh measurement shows no room.
 func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
 	if g == nil {
 		return nil

@@ -15,7 +15,7 @@ import (
 
 // Usage is the result of a measurement.
 type Usage struct {
-	// Used is the total size of all files, and Allowance is their limit.
+	// Used is the total size of all files, and Allowance is the limit on that size.
 	Used, Allowance int64
 	// Limited is set if the allowance comes from Config.Limit, and not from the free space of the file system.
 	Limited bool
@@ -29,7 +29,8 @@ type Usage struct {
 
 // allowance returns how much of a file system the files of jobs may use. A tenth stays free for the Raft log. If other programs
 // have left less than a fifth, jobs and the log each get half of the remainder, so that small jobs still run on a large disk that
-// is nearly full. A few MiB are always allowed, because suspending such small jobs would not help a disk that others have filled.
+// is nearly full. A few MiB are always allowed, because suspending jobs that use so little would not help when other programs have
+// filled the disk.
 func allowance(total, free, used int64) int64 {
 	available := free + used
 	return max(available-total/10, available/2, min(64<<20, total/8))
@@ -125,7 +126,7 @@ func (g *Guard) judge(runs map[string]bool) (warn, suspend string) {
 	case runs[largest]:
 		return largest, largest
 	}
-	// A suspended job without checkpoints keeps its files. The others continue for as long as they have room.
+	// A suspended job without checkpoints keeps its files. Other jobs continue for as long as they have room.
 	return largest, g.largest(func(job string) bool { return blocked[job] && runs[job] })
 }
 

@@ -1,5 +1,5 @@
-// Package flinkunits parses the values of settings: durations, sizes, whole numbers and booleans. It reads and writes them as
-// Flink's configuration does (TimeUtils and MemorySize), so that a value can be copied between Flink and Holdfast.
+// Package flinkunits parses the values of settings: durations, sizes, whole numbers and booleans. It reads and writes these values
+// as Flink's configuration does (TimeUtils and MemorySize), so that a value can be copied between Flink and Holdfast.
 package flinkunits
 
 import (
@@ -26,9 +26,8 @@ var durationUnits = []struct {
 	{time.Nanosecond, []string{"ns", "nano", "nanos", "nanosecond", "nanoseconds"}},
 }
 
-// ParseDuration reads a whole number and a unit ("5 s", "10min"; case does not
-// matter), a number alone, which is milliseconds, or an ISO 8601 duration
-// ("PT1M30S"), as Flink 2 does.
+// ParseDuration parses a duration as Flink 2 does. It accepts a whole number with a case-insensitive unit ("5 s", "10min"), a bare
+// number of milliseconds, or an ISO 8601 duration ("PT1M30S").
 func ParseDuration(text string) (time.Duration, error) {
 	if d, ok, err := parseISO(text); ok {
 		return d, err

@@ -31,7 +31,7 @@ func ParseUint(text string, bits int) (uint64, error) {
 	return n, nil
 }
 
-// ParseInt reads a whole number that fits the given number of bits. It may be negative.
+// ParseInt reads a whole number that fits the given number of bits. The number may be negative.
 func ParseInt(text string, bits int) (int64, error) {
 	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, bits)
 	if errors.Is(err, strconv.ErrRange) {

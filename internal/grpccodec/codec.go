@@ -1,5 +1,6 @@
-// Package grpccodec is gRPC's codec for protocol buffers with its own buffer pool. gRPC's pool takes 1 MiB for each message above
-// 32 KiB and clears all of it, which costs more than the message itself when records come in batches.
+// Package grpccodec is a gRPC codec for protocol buffers that uses a custom buffer pool. gRPC's own pool takes a 1 MiB buffer for
+// each message above 32 KiB, and clears the whole buffer. When records come in batches, the clearing costs more than the message
+// itself.
 package grpccodec
 
 import (
@@ -55,8 +56,8 @@ func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 // Join returns the pieces of a message as one buffer, which the caller must free.
 func Join(data mem.BufferSlice) mem.Buffer { return data.MaterializeToBuffer(buffers) }
 
-// Buffers returns the pool for a connection's frames. Unlike gRPC's pool, this pool does not clear a buffer before a frame is read
-// into it.
+// Buffers returns the pool for a connection's frames. Unlike gRPC's pool, this pool does not clear a buffer before reusing the
+// buffer for a frame.
 func Buffers() mem.BufferPool { return buffers }
 
 // `buffers` is the pool that all connections share.

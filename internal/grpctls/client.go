@@ -29,7 +29,7 @@ type Settings struct {
 	// ServerName is the name that the nodes' certificates must have, instead of the dialed host. ServerNameSetting names the
 	// setting that supplied ServerName.
 	ServerName, ServerNameSetting string
-	// Token is presented with or without TLS. Environment and Override omit it, because their results are printed.
+	// Token is presented with or without TLS. Environment and Override omit the token, because their results are printed.
 	Token Token
 }
 
@@ -58,8 +58,8 @@ func (s Settings) Environment() []string {
 	return out
 }
 
-// Override returns environment variables that make a process use exactly these settings, whatever it inherits. Unset settings are
-// included as empty variables.
+// Override returns environment variables that make a process use exactly these settings, regardless of inherited variables. Unset
+// settings are included as empty variables.
 func (s Settings) Override() []string {
 	return []string{
 		CAVariable + "=" + s.Files.CA.Name, CertVariable + "=" + s.Files.Cert.Name, KeyVariable + "=" + s.Files.Key.Name,
@@ -67,7 +67,7 @@ func (s Settings) Override() []string {
 	}
 }
 
-// check returns an error if a setting would have no effect, so that a client that expects TLS never runs without it.
+// check returns an error if a setting would have no effect, so that a client that expects TLS never runs without TLS.
 func (s Settings) check() error {
 	if m := s.Files.Incomplete(); m != nil {
 		return m
@@ -91,7 +91,7 @@ type Client struct {
 	bearer     *Bearer
 }
 
-// Open reads the TLS files. If a file cannot be used, the error names the file and its setting.
+// Open reads the TLS files. If a file cannot be used, the error names the file and the setting that refers to the file.
 func (s Settings) Open() (*Client, error) {
 	bearer, err := s.Token.Open()
 	if err = cmp.Or(s.check(), err); err != nil || !s.On() {
@@ -123,7 +123,7 @@ func (c *Client) Credentials() *Credentials {
 }
 
 // For returns the credentials for one connection to an address. A Unix socket (unix:PATH) needs no TLS, and has no host name to
-// verify. If a server name is set, however, TLS is used on Unix sockets too, because nodes of the first release require it.
+// verify. If a server name is set, however, TLS is used on Unix sockets too, because nodes of the first release require TLS there.
 func (c *Client) For(address string) *Credentials {
 	if c != nil && c.serverName == "" && strings.HasPrefix(address, "unix:") {
 		return (&Client{}).Credentials()
@@ -140,7 +140,7 @@ type Credentials struct {
 	refusal *atomic.Pointer[error]
 }
 
-// Refusal returns the reason why the latest handshake failed, or nil if it did not fail.
+// Refusal returns the reason why the latest handshake failed, or nil if that handshake succeeded.
 func (c *Credentials) Refusal() error {
 	if c.refusal == nil {
 		return nil

@@ -23,7 +23,8 @@ import (
 // protocol is the ALPN name of gRPC's protocol.
 const protocol = "h2"
 
-// lingerFor is how long the server waits for a rejected client to close its end, so that the client receives the reason.
+// lingerFor is how long the server waits for a rejected client to close the client's end of the connection, so that the client
+// receives the reason.
 const lingerFor = time.Second
 
 // server wraps gRPC's TLS credentials, and logs readable reasons for failed handshakes.
@@ -96,8 +97,8 @@ func (s *server) Clone() credentials.TransportCredentials {
 }
 
 // heldConn keeps a connection open during the TLS handshake. When a handshake fails, gRPC closes the connection before the peer can
-// learn why. While `hold` is set, heldConn therefore ignores Close, and the caller must close the connection after a failure. It
-// also saves the bytes that it reads in `seen`, because they may turn out not to be TLS.
+// learn why. While `hold` is set, heldConn therefore ignores Close, and the caller must close the connection after a failure.
+// heldConn also saves the incoming bytes in `seen`, in case the peer turns out not to speak TLS.
 type heldConn struct {
 	net.Conn
 	hold atomic.Bool
@@ -127,10 +128,10 @@ const needsTLS = "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/security
 // NeedsTLS reports whether a call failed because it was made without TLS to a port that requires TLS.
 func NeedsTLS(err error) bool { return err != nil && strings.Contains(err.Error(), needsTLS) }
 
-// sayGoodbye tells a client that speaks HTTP/2 without TLS what is wrong, by sending a GOAWAY with INADEQUATE_SECURITY (RFC 9113,
-// 6.8 and 7). sayGoodbye first waits for an RPC, because a client without a pending RPC reports only that the connection is
-// closing. The GOAWAY names the highest possible stream id, because the client would retry an RPC that counts as not received. The
-// connection never reaches the node's services.
+// sayGoodbye answers a client that speaks HTTP/2 without TLS, so that the client can report what is wrong. The answer is a GOAWAY
+// with INADEQUATE_SECURITY (RFC 9113, 6.8 and 7), and the connection never reaches the node's services. sayGoodbye first waits for
+// an RPC, because a client without a pending RPC reports only that the connection is closing. The GOAWAY names the highest possible
+// stream id, so that the RPC counts as received and the client does not retry it.
 func sayGoodbye(raw net.Conn, seen []byte) {
 	if raw.SetDeadline(time.Now().Add(lingerFor)) != nil {
 		return

@@ -40,7 +40,8 @@ func TokenFromEnvironment(getenv func(string) string) Token {
 // IsSet reports whether there is a token.
 func (t Token) IsSet() bool { return t.Value != "" || t.File != "" }
 
-// Environment returns the variables that make another process use the same token, whatever it has inherited and wherever it runs.
+// Environment returns the variables that make another process use the same token, regardless of that process's inherited variables
+// and working directory.
 func (t Token) Environment() []string {
 	if !t.IsSet() {
 		return nil

@@ -10,8 +10,8 @@ import (
 )
 
 // DefaultNameNode returns the name node for hdfs:///path. That is the authority part of fs.defaultFS in core-site.xml, which is
-// looked up under HADOOP_CONF_DIR or else HADOOP_HOME. It returns "" if there is no such setting, or if the default file system is
-// not HDFS.
+// looked up under HADOOP_CONF_DIR or else HADOOP_HOME. DefaultNameNode returns "" if there is no such setting, or if the default
+// file system is not HDFS.
 func DefaultNameNode() string {
 	for _, dir := range []string{os.Getenv("HADOOP_CONF_DIR"), below("HADOOP_HOME", "etc/hadoop"), below("HADOOP_HOME", "conf")} {
 		if dir == "" {

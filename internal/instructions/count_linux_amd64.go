@@ -19,7 +19,7 @@ import (
 // countable is true if instructions can be counted on this platform.
 const countable = true
 
-// childVariable tells a test binary that it is the one whose instructions are counted.
+// childVariable is the environment variable that marks a test binary as the child process whose instructions are counted.
 const childVariable = "HOLDFAST_TEST_INSTRUCTIONS"
 
 // childEnv is the environment of the child process. It turns off everything that makes instruction counts vary. Garbage collection,
@@ -33,7 +33,7 @@ var childEnv = []string{
 // `patience` is how long a child may take. It guards against a hanging child, and says nothing about speed.
 const patience = time.Minute
 
-// `mark` is the signal that the child sends itself, so that its tracer sees the child stop.
+// `mark` is the signal that the child sends itself, so that the tracing process sees the child stop.
 const mark = unix.SIGUSR1
 
 func inChild() bool { return os.Getenv(childVariable) != "" }
@@ -99,7 +99,7 @@ func countHere(test string, profiled bool) (best steps, err error) {
 // child is a process that this thread traces.
 type child struct{ pid int }
 
-// `end` kills the child in whatever state it is, and waits for it to exit.
+// `end` kills the child, whether stopped or running, and waits for the child to exit.
 func (c child) end() {
 	_ = unix.Kill(c.pid, unix.SIGKILL)
 	for {
@@ -111,7 +111,7 @@ func (c child) end() {
 	}
 }
 
-// `wait` waits for one given thread of the child, or for any of its threads.
+// `wait` waits for one given thread of the child, or for any of the child's threads.
 func (c child) wait(tid int, status *unix.WaitStatus) (int, error) {
 	for {
 		tid, err := unix.Wait4(tid, status, unix.WALL|unix.WNOTHREAD, nil)
@@ -133,7 +133,7 @@ func (c child) begin() error {
 	return c.fixRandom()
 }
 
-// `batch` counts the instructions from the next mark to the one after it.
+// `batch` counts the instructions from the next mark to the following mark.
 func (c child) batch(profiled bool) (s steps, err error) {
 	tid, err := c.runToMark()
 	if err != nil {
@@ -171,8 +171,8 @@ func (c child) batch(profiled bool) (s steps, err error) {
 	}
 }
 
-// fixRandom overwrites the 16 random bytes that the kernel gives a new process. Go derives the seeds of maps and hashes from them,
-// so with the same bytes the same keys collide.
+// fixRandom overwrites the 16 random bytes that the kernel gives a new process. Go derives the seeds of maps and hashes from these
+// bytes, so fixing the bytes makes the same keys collide in every run.
 func (c child) fixRandom() error {
 	const atRandom = 25 // AT_RANDOM in linux/auxvec.h
 	auxv, err := os.ReadFile("/proc/" + strconv.Itoa(c.pid) + "/auxv")
@@ -243,9 +243,9 @@ func (c child) threads() (tids []int, err error) {
 	return tids, err
 }
 
-// freezeOthers stops all threads except `but`. Only that thread may run Go code (GOMAXPROCS), so the others are waiting anyway,
-// except for the runtime's monitor, which would occasionally preempt it. The threads are stopped while they wait in the kernel, so
-// they hold no lock.
+// freezeOthers stops all threads except `but`, so that the runtime's monitor thread cannot preempt `but`. The other threads are
+// idle anyway, because GOMAXPROCS lets only `but` run Go code. The threads are stopped while they wait in the kernel, so they hold
+// no lock.
 func (c child) freezeOthers(but int) error {
 	threads, err := c.threads()
 	if err != nil {

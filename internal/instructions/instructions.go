@@ -1,10 +1,10 @@
 // Package instructions limits the cost of the hottest functions: instructions per record and allocations per batch, never time.
-// Both are counted, so they are the same in every run, whatever else the machine does.
+// Both figures are exact counts, so they are the same in every run, whatever else the machine does.
 //
 // A test that calls [Check] is run a second time, in a child process that this process single-steps. The limits are in
-// testdata/instructions.json of the package under test, and are the counts from the last run of `make instructions`. A tenth more
-// is allowed, because other versions of Go compile slightly differently. If you make a function more or less expensive on purpose,
-// rewrite the limits with that command. The commit then shows the difference.
+// testdata/instructions.json of the package under test, and are the counts from the last run of `make instructions`. A test may
+// exceed a limit by 10 %, because other versions of Go compile slightly differently. If you make a function more or less expensive
+// on purpose, rewrite the limits with `make instructions`. The commit then shows the difference.
 package instructions
 
 import (
@@ -79,7 +79,7 @@ type Meter struct {
 // More reports whether another batch is wanted.
 func (m *Meter) More() bool { return m.begun < rounds }
 
-// Begin is called right before a batch, and End right after it, in the same goroutine. Extra batches do no harm.
+// Begin is called right before a batch, and End right after the batch, in the same goroutine. Extra batches do no harm.
 func (m *Meter) Begin() {
 	if !m.More() {
 		return
@@ -108,8 +108,8 @@ func (m *Meter) End() {
 	m.open = false
 }
 
-// `allocations` runs the batches in this process and counts their allocations. It uses one processor, so that other goroutines,
-// which allocate too, rarely interfere.
+// `allocations` runs the batches in this process and counts the allocations. It uses one processor, so that allocations by other
+// goroutines rarely distort the count.
 func allocations(run func(m *Meter)) uint64 {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	m := Meter{allocations: math.MaxUint64}

@@ -15,8 +15,8 @@ import (
 // awsLogin holds the properties for AWS_MSK_IAM.
 type awsLogin struct{ key, secret, session string }
 
-// sasl returns the SASL mechanism. Without a key, it looks for credentials as the AWS tools do: in environment variables, in
-// ~/.aws, and in the role of the pod, the task or the machine.
+// sasl returns the SASL mechanism. If no key is configured, the mechanism looks for credentials as the AWS tools do: in environment
+// variables, in ~/.aws, and in the role of the pod, the task or the machine.
 func (l *awsLogin) sasl() sasl.Mechanism {
 	if l.key != "" {
 		return aws.Auth{AccessKey: l.key, SecretKey: l.secret, SessionToken: l.session}.AsManagedStreamingIAMMechanism()

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
-// Connection holds the connection settings from a client's properties. The setters write into the Connection, so it must not be
-// copied between [Connection.Setters] and [Table.Parse].
+// Connection holds the connection settings from a client's properties. The setters write into the Connection, so the Connection
+// must not be copied between [Connection.Setters] and [Table.Parse].
 type Connection struct {
 	servers   []string
 	port      string // the default port of servers; if empty, each must name one
@@ -29,14 +29,14 @@ type Connection struct {
 	family string // broker.address.family
 	// `revoked` is the file that holds certificate revocation lists (ssl.crl.location).
 	revoked string
-	// Only librdkafka has these: the key's password, and a PKCS#12 store with its password.
+	// These properties exist only in librdkafka: the key's password, a PKCS#12 store, and the store's password.
 	keyPassword, store, storePassword string
 
 	// RequestTimeout is how long a broker may take for an answer.
 	RequestTimeout time.Duration
-	// Token supplies the tokens for OAUTHBEARER, if the program provides its own.
+	// Token supplies the tokens for OAUTHBEARER, if the program provides its own tokens.
 	Token func(context.Context) (Token, error)
-	// ReadFile reads the files that properties name. If it is nil, properties must not name files.
+	// ReadFile reads the files that properties name. If ReadFile is nil, properties must not name files.
 	ReadFile func(name string) ([]byte, error)
 }
 

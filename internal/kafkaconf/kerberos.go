@@ -113,8 +113,8 @@ func whole(tab []byte) []byte {
 	return tab
 }
 
-// refusedByKerberos reports whether the KDC does not know the principal or the service, or has encrypted its answer for another
-// key. gokrb5 keeps only the text of such errors.
+// refusedByKerberos reports whether `err` means that the KDC does not know the principal or the service, or that the KDC's answer
+// is encrypted for another key. gokrb5 keeps only the text of such errors.
 func refusedByKerberos(err error) bool {
 	if err == nil {
 		return false

@@ -50,8 +50,8 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	return c.Options()
 }
 
-// withEffect drops the properties that have no effect: those listed in `without`, and the TLS and SASL properties that
-// security.protocol does not use. librdkafka ignores those too.
+// withEffect drops the properties that have no effect: the properties listed in `without`, and the TLS and SASL properties that
+// security.protocol does not use. librdkafka ignores the same properties.
 func withEffect(t Table, properties map[string]string, without []string) map[string]string {
 	protocol := strings.ToUpper(properties["security.protocol"])
 	given := maps.Clone(properties)
@@ -66,7 +66,7 @@ func withEffect(t Table, properties map[string]string, without []string) map[str
 	return given
 }
 
-// IgnoredByConsumer returns the names of the properties that [Consumer] ignores although they may have an effect in librdkafka.
+// IgnoredByConsumer returns the names of the properties that [Consumer] ignores but that may have an effect in librdkafka.
 func IgnoredByConsumer(properties map[string]string) []string {
 	return ignored(newConsumer().table(), properties, consumerWithoutEffect)
 }
@@ -85,8 +85,8 @@ func ignored(t Table, properties map[string]string, without []string) (names []s
 	return names
 }
 
-// ofLibrdkafka reports whether librdkafka has a property for any kind of client. Its consumers and producers ignore each other's
-// properties.
+// ofLibrdkafka reports whether any kind of librdkafka client has the named property. librdkafka's consumers and producers ignore
+// each other's properties.
 func ofLibrdkafka(name string) bool {
 	_, consumers := newConsumer().table().Setters[name]
 	_, producers := newProducer().table().Setters[name]

@@ -103,7 +103,7 @@ const (
 	tokenTimeout = 10 * time.Second
 	// mostToken is the maximum size of a token endpoint's response.
 	mostToken = 1 << 20
-	// usualLife is how long a token is used if its endpoint does not state when it expires.
+	// usualLife is how long a token is used if the token endpoint does not state an expiry time.
 	usualLife = time.Minute
 )
 
@@ -117,7 +117,7 @@ type tokenEndpoint struct {
 	until time.Time // when a new token has to be fetched
 }
 
-// get returns the cached token until four fifths of its lifetime have passed, and then fetches a new one.
+// get returns the cached token until four fifths of the token's lifetime have passed, and then fetches a new one.
 func (e *tokenEndpoint) get(ctx context.Context) (Token, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -72,7 +72,7 @@ func byFNV1a(key []byte, n int) int {
 }
 
 // partitioner chooses partitions for franz-go. A record whose Partition is not negative keeps that partition. Records that may go
-// anywhere stay in one partition for as long as its batch is open.
+// anywhere stay in one partition for as long as that partition's batch is open.
 type partitioner struct{ Placing }
 
 // ForTopic implements kgo.Partitioner.
@@ -83,13 +83,13 @@ func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
 type placingOfTopic struct {
 	Placing
 	sticky kgo.TopicPartitioner
-	// `chosen` is the partition that the current record names, if any. It is saved here because kgo asks twice for the partition of
-	// a record that starts a batch, and overwrites the record's partition with the first answer.
+	// `chosen` is the partition that the current record names, if any. The partition is saved here because kgo asks twice for the
+	// partition of a record that starts a batch, and overwrites the record's partition with the first answer.
 	chosen int32
 	free   bool // the current record may go to any partition
 }
 
-// RequiresConsistency implements kgo.TopicPartitioner. kgo calls it before Partition, under the same lock.
+// RequiresConsistency implements kgo.TopicPartitioner. kgo calls this method before Partition, under the same lock.
 func (p *placingOfTopic) RequiresConsistency(r *kgo.Record) bool {
 	p.chosen, p.free = r.Partition, r.Partition < 0 && p.anywhere(r.Key)
 	return !p.free

@@ -15,8 +15,8 @@ import (
 type Produce struct {
 	// Queue holds queue.buffering.max.messages and queue.buffering.max.kbytes, the latter converted to bytes.
 	Queue Queue
-	// Timeout is message.timeout.ms. kgo's own timeout is unsuitable, because it counts from a record's timestamp, which may be an
-	// event time from last year.
+	// Timeout is message.timeout.ms. kgo's own timeout is unsuitable, because that timeout counts from a record's timestamp, which
+	// may be an event time from last year.
 	Timeout time.Duration
 	// Batch is message.max.bytes. Compressed is set if compression.type selects a codec.
 	Batch      int32
@@ -30,8 +30,8 @@ const (
 	// metadataPause is the minimum time between two metadata requests. When a partition's leader dies, nothing is written to that
 	// partition until the next request.
 	metadataPause = 250 * time.Millisecond
-	// unknownTopicTries is how many times a topic may be reported as unknown before its records fail. The tries take half a minute,
-	// which is librdkafka's topic.metadata.propagation.max.ms.
+	// unknownTopicTries is how many times a topic may be reported as unknown before the records for that topic fail. The tries take
+	// half a minute, which is librdkafka's topic.metadata.propagation.max.ms.
 	unknownTopicTries = 120
 )
 

@@ -63,11 +63,11 @@ func (l *login) setters() map[string]Setter {
 	}
 }
 
-// Surroundings are the files and credentials of the machine that a client may use in addition to its properties.
+// Surroundings are the machine's files and credentials that a client may use in addition to the client's properties.
 type Surroundings struct {
 	// Tokens is set if the program supplies tokens for OAUTHBEARER.
 	Tokens bool
-	// Machine is set if the client may also use the tickets and roles of the machine or its user.
+	// Machine is set if the client may also use the tickets and roles of the machine or of the current user.
 	Machine bool
 }
 

@@ -138,7 +138,7 @@ func (c *Connection) authorities(names ...string) (pool *x509.CertPool, err erro
 	return pool, nil
 }
 
-// anyName makes the configuration verify the chain of a broker's certificate, but not its host name.
+// anyName makes the configuration verify the chain of a broker's certificate, but not the broker's host name.
 func anyName(c *tls.Config) {
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(state tls.ConnectionState) error {
@@ -151,8 +151,8 @@ func anyName(c *tls.Config) {
 	}
 }
 
-// `first` finds the first of the named properties that is set, and returns its value or the content of the file that it names.
-// Errors never contain that content.
+// `first` finds the first of the named properties that is set, and returns that property's value, or the content of the file that
+// the value names. Errors never contain that content.
 func (c *Connection) first(names ...string) (pem []byte, name string, err error) {
 	for _, name := range names {
 		value, ok := c.material[name]

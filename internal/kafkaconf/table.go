@@ -26,8 +26,8 @@ type Table struct {
 	Refused map[string]string
 }
 
-// Check validates the names and values of properties as the user wrote them, and reports all problems. It skips values that still contain a
-// reference (${env:NAME}, ${file:PATH}), and never shows a secret.
+// Check validates the names and values of the user's unresolved properties, and reports all problems. It skips values that still
+// contain a reference (${env:NAME}, ${file:PATH}), and never shows a secret.
 func (t Table) Check(given map[string]string) error { return t.set(given, true) }
 
 // Parse is like [Table.Check] for values that may come from secrets: errors contain no value.
@@ -160,8 +160,8 @@ func (t Table) together(given map[string]string) error {
 	return nil
 }
 
-// `needs` checks whether the named property has an effect under `protocol`. If it has none, `needs` returns the protocols under
-// which it would have one.
+// `needs` checks whether the named property has an effect under `protocol`. If not, `needs` returns the protocols under which the
+// property would have an effect.
 func needs(name, protocol string) string {
 	switch {
 	case strings.HasPrefix(name, "sasl.") && !strings.HasPrefix(protocol, "SASL_"):

@@ -22,8 +22,8 @@ type Room struct{ places []Place }
 // `few` is the largest number of keys that are sorted by comparison. More keys are sorted with a radix sort.
 const few = 64
 
-// Order returns the places of n keys, sorted by key. Equal keys are sorted by `tie`, if that is not nil, and then by their index.
-// The result is valid until `room` is used again.
+// Order returns the places of n keys, sorted by key. Equal keys are sorted by `tie`, unless `tie` is nil, and then by index. The
+// result is valid until `room` is used again.
 func Order[K string | []byte](room *Room, n int, key func(i uint32) K, tie func(i, j uint32) int) []Place {
 	room.places = slices.Grow(room.places[:0], 2*n)
 	places := room.places[:2*n]

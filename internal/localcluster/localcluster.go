@@ -1,8 +1,8 @@
 // Package localcluster reads and writes the file that names this machine's current cluster. Commands and programs use that cluster
 // unless they are given another.
 //
-// `holdfast cluster start` writes the file, and clients in every language read it, so its
-// fields are part of the interface.
+// `holdfast cluster start` writes the file, and clients in every language read the file, so the file's fields are part of the
+// interface.
 package localcluster
 
 import (

@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Description names the hardware on which a figure was measured, and its load.
+// Description names the hardware on which a figure was measured, and the load on that machine.
 type Description struct {
 	CPU   string `json:"cpu"`
 	Cores int    `json:"cores"`
 	// MemoryBytes is the size of the machine's memory, or 0 if the system does not report it.
 	MemoryBytes uint64 `json:"memory_bytes"`
-	// Disk is the file system of the temporary directory, with its size.
+	// Disk is the file system of the temporary directory, including the file system's size.
 	Disk      string `json:"disk"`
 	DiskBytes uint64 `json:"disk_bytes"`
 	// Load is the load average of the last minute before the measurement: other

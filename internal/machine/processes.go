@@ -27,8 +27,8 @@ func Family(pids ...int) []int {
 	return pids
 }
 
-// ProcessorTime returns the user and system time that the processes and their descendants have taken so far, including
-// descendants that have ended. A process that has ended counts until its parent has waited for it.
+// ProcessorTime returns the user and system time that the processes and their descendants have taken so far, including descendants
+// that have ended. A process that has ended counts until it has been reaped by its parent.
 func ProcessorTime(pids ...int) (sum time.Duration, err error) {
 	for i, pid := range Family(pids...) {
 		taken, err := processorTimeOf(pid)
@@ -54,18 +54,18 @@ func processorTimeOf(pid int) (time.Duration, error) {
 	return time.Duration(own.Nano()) + children, err
 }
 
-// PeakMemory returns the highest resident memory of a process in bytes, or 0 if it has ended.
+// PeakMemory returns the highest resident memory of a process in bytes, or 0 if the process has ended.
 func PeakMemory(pid int) int64 {
 	kb, _, _ := strings.Cut(Field(fmt.Sprintf("/proc/%d/status", pid), "VmHWM"), " ")
 	n, _ := strconv.ParseInt(kb, 10, 64)
 	return n << 10
 }
 
-// In a /proc stat file, the user and system times are at these indexes after the command's name: first the process's own, then
-// those of the children that the process has waited for.
+// In a /proc stat file, the user and system times are at these indexes after the command's name: first the process's own times,
+// then the times of the children that the process has waited for.
 const ownTimes, childrenTimes = 11, 13
 
-// statTimes adds the user and system times that start at `index`. The file counts them in ticks of 10 ms.
+// statTimes adds the user and system times that start at `index`. The file stores the times in ticks of 10 ms.
 func statTimes(raw []byte, index int) (time.Duration, error) {
 	fields := strings.Fields(string(raw[strings.LastIndexByte(string(raw), ')')+1:]))
 	var user, system int64

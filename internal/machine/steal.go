@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Ticks is the processor time of a machine since it started. Stolen is the part of it that the host of a virtual machine has given
-// to other machines. Both are 0 if the system does not report them.
+// Ticks is the processor time of a machine since it started. Stolen is the part of that time that the host of a virtual machine has
+// given to other machines. Both are 0 if the system does not report these times.
 type Ticks struct{ All, Stolen uint64 }
 
 // ReadTicks returns the present values.

@@ -1,6 +1,6 @@
 // Package mutants makes a decoder's fuzz test do a short search in every ordinary test run. Go's own engine needs an instrumented
-// build and is not repeatable. Without -fuzz, this package therefore follows each seed with pseudo-random mutations of that seed,
-// which are the same in every run.
+// build and is not repeatable. Without -fuzz, this package therefore follows each seed with pseudo-random mutations of that seed.
+// The mutations are the same in every run.
 package mutants
 
 import (
@@ -24,8 +24,8 @@ var tokens = []string{
 	`"`, `\`, ",", ":", "\n", "\r", " ", "[", "]", "{", "}", "-", ".", "%", "=", "/", "null", `""`, "[]", "{}", "1e999", "99999999999999999999", `\ud800`,
 }
 
-// Fuzz runs `check` as a fuzz target on the given seeds, and on about `count` mutants of them. The test fails if an input makes the
-// process use more memory than a small node has.
+// Fuzz runs `check` as a fuzz target on the given seeds, and on about `count` mutations of those seeds. The test fails if an input
+// makes the process use more memory than a small node has.
 func Fuzz(f *testing.F, seeds [][]byte, count int, check func(t *testing.T, data []byte)) {
 	for _, seed := range seeds {
 		f.Add(seed)

@@ -1,6 +1,6 @@
 //go:build !race
 
-// Package race tells tests whether the race detector is in their build. The detector changes what is on the heap, and makes
+// Package race tells tests whether they were built with the race detector. The detector changes what is on the heap, and makes
 // everything slower.
 package race
 

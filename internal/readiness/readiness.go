@@ -1,5 +1,5 @@
 // Package readiness tells a deployment system whether a program is ready, either through a file that exists while the program is
-// ready, or over HTTP. These match the exec and httpGet probes of Kubernetes.
+// ready, or over HTTP. These two mechanisms match the exec and httpGet probes of Kubernetes.
 package readiness
 
 import (
@@ -87,8 +87,8 @@ func (p *Probe) keepFile() {
 	}
 }
 
-// write creates or removes the readiness file. That file is always empty, so anything else at its path belongs to somebody else and
-// is left alone.
+// write creates or removes the readiness file. That file is always empty, so anything else at the same path belongs to somebody
+// else and is left alone.
 func (p *Probe) write(ready bool) error {
 	info, err := os.Lstat(p.file)
 	switch gone := errors.Is(err, fs.ErrNotExist); {

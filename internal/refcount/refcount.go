@@ -3,7 +3,7 @@ package refcount
 
 import "sync"
 
-// Map keeps a resource for each key open while it has users. It is safe for concurrent use.
+// Map keeps one resource open for each key, as long as the resource has users. A Map is safe for concurrent use.
 type Map[V any] struct {
 	close func(V)
 	mu    *sync.Mutex
@@ -22,8 +22,8 @@ func New[V any](close func(V)) Map[V] {
 	return Map[V]{close: close, mu: &sync.Mutex{}, open: map[string]*entry[V]{}}
 }
 
-// Get returns the resource for a key, and opens it if it is not open yet. A concurrent caller for the same key waits for that open,
-// but callers for other keys do not. Unless there is an error, the caller must call `release` once.
+// Get returns the resource for a key, and opens the resource if necessary. A concurrent caller for the same key waits for that
+// open, but callers for other keys do not. Unless there is an error, the caller must call `release` once.
 func (s Map[V]) Get(key string, open func() (V, error)) (v V, release func(), err error) {
 	s.mu.Lock()
 	e := s.open[key]

@@ -2,7 +2,7 @@
 // say what it expected.
 package require
 
-// T is the part of a test that NoError needs. Tests, benchmarks and property tests all have it.
+// T is the part of a test that NoError needs. Tests, benchmarks and property tests all implement T.
 type T interface {
 	Helper()
 	Fatal(args ...any)

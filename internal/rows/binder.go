@@ -21,8 +21,8 @@ type Binder struct {
 	// Set Alias before the first row, or leave it nil.
 	Alias func(name string) int
 
-	// If Alias is set, `index` also caches other names. It maps each of them to NoColumn, to Omitted, or to `respelled` minus the
-	// column's index.
+	// If Alias is set, `index` also caches other names. `index` maps each such name to NoColumn, to Omitted, or to `respelled`
+	// minus the column's index.
 	candidates []candidate
 }
 

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// JSON has no type for bytes, so a row stores them as a base64 string. A client marks such a string as bytes by writing its first
-// character as a lower-case escape, as in "\u0061Gk=". The mark does not change the string's value for a JSON parser, and no common
-// JSON writer escapes these characters in this way.
+// JSON has no type for bytes, so a row stores them as a base64 string. A client marks such a string as bytes by writing the
+// string's first character as a lower-case escape, as in "\u0061Gk=". The mark does not change the string's value for a JSON
+// parser, and no common JSON writer escapes these characters in this way.
 const (
 	markStart    = `"\u00`
 	markLength   = len(markStart) + 2
@@ -71,7 +71,7 @@ func (c *Converter) Chars(v Value, limit int) ([]byte, error) {
 }
 
 // Bytes converts a value for a bytes column. Marked bytes are decoded from base64, with or without padding. Other text is converted
-// as c.TextAsBytes says. If `limit` is positive, it is the maximum number of bytes.
+// as c.TextAsBytes says. If `limit` is positive, `limit` is the maximum number of bytes.
 func (c *Converter) Bytes(v Value, limit int) ([]byte, error) {
 	text, err := c.Text(v, 0)
 	switch {

@@ -1,7 +1,7 @@
 package rows
 
-// IsCanonical reports whether `text`, which has no quotes, is already in the form that AppendScalar would produce, so that it can
-// be copied. It recognizes only the usual values of numbers and instants.
+// IsCanonical reports whether `text`, which has no quotes, is already in the form that AppendScalar would produce, so that the text
+// can simply be copied. IsCanonical recognizes only the usual values of numbers and instants.
 func IsCanonical(text []byte, t *Type) bool {
 	if t.Kind == Instant {
 		return isCanonicalInstant(text, t.Precision)

@@ -6,8 +6,8 @@ import (
 )
 
 // Converter turns the values of rows into typed values. The zero value is ready for use by one goroutine. The methods for single
-// types take a non-null value. They fail with a *Rejection that does not name the column; see InColumn. Returned slices are valid
-// until the next call.
+// types take a non-null value. These methods fail with a *Rejection that does not name the column; see InColumn. Returned slices
+// are valid until the next call.
 type Converter struct {
 	Zone          *time.Location // for conversions between local times and instants; nil rejects them
 	IgnoreUnknown bool           // drop fields without a column
@@ -26,7 +26,7 @@ const (
 	AsRejection = "reject"
 )
 
-// AppendScalar converts a value to a type other than Array, Map and Row, and appends its canonical JSON.
+// AppendScalar converts a value to a type other than Array, Map and Row, and appends the result as canonical JSON.
 func (c *Converter) AppendScalar(dst []byte, v Value, t *Type) ([]byte, error) {
 	switch t.Kind {
 	case Boolean:
@@ -66,7 +66,7 @@ func (c *Converter) AppendScalar(dst []byte, v Value, t *Type) ([]byte, error) {
 	return AppendUnmarked(dst, v), c.Check(v)
 }
 
-// Normalizer converts a value, which may be null, to a type and appends its canonical JSON.
+// Normalizer converts a value, which may be null, to a type and appends the result as canonical JSON.
 type Normalizer func(dst []byte, v Value) ([]byte, error)
 
 // Normalizer returns the Normalizer of a type. The fields of a Row are put in column order, and absent fields stay absent.
@@ -125,7 +125,7 @@ func (c *Converter) mapNormalizer(key *Type, value Normalizer) Normalizer {
 	}
 }
 
-// RowNormalizer returns the Normalizer of whole rows, which also validates their syntax.
+// RowNormalizer returns the Normalizer of whole rows. That Normalizer also validates each row's syntax.
 func (c *Converter) RowNormalizer(columns Columns) Normalizer {
 	binder := c.NewBinder(columns.Names())
 	fields := make([]Normalizer, len(columns))

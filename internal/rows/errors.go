@@ -32,8 +32,8 @@ var (
 	ErrNotUTF8  = Reject("the text is not valid UTF-8")
 )
 
-// Mismatch says that the schema or the settings do not fit the data. A person must change one of them, so a Mismatch never causes a
-// row to be skipped.
+// Mismatch says that the schema or the settings do not fit the data. A person must change the schema or the settings, so a Mismatch
+// never causes a row to be skipped.
 type Mismatch struct {
 	Column string // a path with dots, or empty
 	Reason string // with the remedy
@@ -68,10 +68,10 @@ func InColumn(column string, err error) error {
 	return err
 }
 
-// FailedRecord is a record of a file that cannot be converted to a row. Reading continues after it.
+// FailedRecord is a record of a file that cannot be converted to a row. Reading continues after that record.
 type FailedRecord struct {
 	Place Place
-	Raw   []byte // a copy of the record, or of its start if it is too large; nil for Parquet
+	Raw   []byte // a copy of the record, or only the start of a record that is too large; nil for Parquet
 	Err   error  // a *Rejection
 }
 

@@ -42,7 +42,7 @@ type File struct {
 	Partition []PartitionValue
 	// EventTime names the column from which the source takes timestamps, if any. A row needs a value there.
 	EventTime string
-	// Memory, which may be nil, is the buffer to which the reader charges its memory. Data that does not fit goes to files in
+	// Memory, which may be nil, is the buffer to which the reader charges its memory use. Data that does not fit goes to files in
 	// TempDir.
 	Memory  *budget.Buffer
 	TempDir string
@@ -99,7 +99,7 @@ type Place struct {
 
 func (p Place) String() string { return p.File + " " + p.Unit + " " + strconv.FormatInt(p.Number, 10) }
 
-// FileFormat reads and writes files of one format. It is safe for concurrent use; its readers and writers are not.
+// FileFormat reads and writes files of one format. A FileFormat is safe for concurrent use, but its readers and writers are not.
 type FileFormat interface {
 	// NewReader returns a reader that starts at the beginning of the file, or at a position that an earlier reader returned. It
 	// returns the same kinds of errors as Next.
@@ -112,8 +112,8 @@ type FileFormat interface {
 
 // Reader reads the rows of one file.
 type Reader interface {
-	// Next returns the next row, which is valid until the next call, or io.EOF. After a *FailedRecord reading
-	// continues. Any other error is final: a *DamagedFile, a *Mismatch, or an error of the File, of its Memory or of its TempDir.
+	// Next returns the next row, which is valid until the next call, or io.EOF. After a *FailedRecord reading continues. Any other
+	// error is final: a *DamagedFile, a *Mismatch, or an error of the File, of File.Memory or of File.TempDir.
 	Next() ([]byte, error)
 	// Place returns the location of the last record that was read.
 	Place() Place

@@ -27,8 +27,8 @@ func (cs Columns) Find(name string) int {
 	return slices.IndexFunc(cs, func(c Column) bool { return Fold(c.Name) == folded })
 }
 
-// Respell returns a file's column names, each respelled to match the column that it stands for. A name keeps its spelling if the
-// file also contains that column's exact name. Any error is a *Mismatch.
+// Respell returns a file's column names, each respelled to match the corresponding declared column. A name keeps its spelling if
+// the file also contains that column's exact name. Any error is a *Mismatch.
 func (cs Columns) Respell(names []string) ([]string, error) {
 	respelled := slices.Clone(names)
 	for i, name := range names {
@@ -58,8 +58,8 @@ func (s FileSettings) Spellings() Columns {
 }
 
 // SetRowType sets RowType. Every format with columns has this method. If a client has derived Columns from the same fields,
-// `fields` replaces those columns too, because it is more precise: derived columns must use the notation that older nodes know,
-// which lacks OptionalZone.
+// `fields` replaces those columns too, because `fields` is more precise. Derived columns must use the notation that older nodes
+// know, which lacks OptionalZone.
 func (s *FileSettings) SetRowType(fields Columns) {
 	s.RowType = fields
 	if s.Columns != nil && s.Columns.String() == fields.String() {
@@ -72,8 +72,8 @@ func (s FileSettings) SourceConverter() *Converter {
 	return &Converter{Zone: s.Zone, IgnoreUnknown: true, FoldNames: true}
 }
 
-// Match returns, for each declared column, its index among the file's column names, or -1 if the column is absent. An exact name
-// wins over a folded one. Any error is a *Mismatch.
+// Match returns, for each declared column, the column's index among the file's column names, or -1 if the column is absent. An
+// exact name wins over a folded one. Any error is a *Mismatch.
 func (s FileSettings) Match(names []string) ([]int, error) {
 	declared, indexes := s.Columns.Names(), make([]int, len(s.Columns))
 	exact, folded := map[string][]int{}, map[string][]int{}
@@ -115,8 +115,8 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 	return indexes, nil
 }
 
-// errNoColumn returns the error for a missing column. The error quotes the names in the file's header only if most of them are
-// declared columns. Otherwise the header may really be a data row, whose values must not be shown.
+// errNoColumn returns the error for a missing column. The error quotes the names in the file's header only if most of those names
+// are declared columns. Otherwise the header may really be a data row, whose values must not be shown.
 func errNoColumn(column string, names, spare []string) error {
 	unknown := len(slices.DeleteFunc(slices.Clone(spare), func(name string) bool { return name == "" }))
 	if 2*unknown < len(names) {
@@ -128,7 +128,7 @@ func errNoColumn(column string, names, spare []string) error {
 	return Mismatched("the file has no column %q among its %d columns", column, len(names))
 }
 
-// `similar` returns a name that looks like a misspelling of the column, or like the column with a unit after it.
+// `similar` returns a name that looks like a misspelling of the column, or like the column's name followed by a unit.
 func similar(column string, names []string) string {
 	if len(column) < 5 {
 		return "" // all short names are near each other

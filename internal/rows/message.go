@@ -7,8 +7,8 @@ type Transcoder func(dst, src []byte) ([]byte, error)
 // SchemaText is the text of a schema, with all schemas that it refers to.
 type SchemaText struct {
 	Text       string
-	References []NamedSchema // each comes after those that it refers to
+	References []NamedSchema // each schema comes after the schemas that it refers to
 }
 
-// NamedSchema is a schema under the name by which others refer to it.
+// NamedSchema is a schema together with the name that other schemas use to refer to it.
 type NamedSchema struct{ Name, Text string }

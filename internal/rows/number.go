@@ -102,8 +102,8 @@ func (c *Converter) Float(v Value, bits int) (float64, error) {
 	return f, nil
 }
 
-// Decimal converts a number without passing through a float, and rounds it half away from zero to `scale`. If `precision` is 0, the
-// number keeps its own scale, which is then not negative.
+// Decimal converts a number without passing through a float, and rounds the number half away from zero to `scale`. If `precision`
+// is 0, the number keeps its own scale, which is then not negative.
 func (c *Converter) Decimal(v Value, precision, scale int) (Number, error) {
 	n, ok := c.number(c.bare(v))
 	if !ok {
@@ -205,10 +205,10 @@ func (n Number) Unscaled() int64 {
 	return unscaled
 }
 
-// AppendBinary appends the digits as a big-endian two's complement of at least the given size in bytes, as Avro and Parquet store
-// them.
+// AppendBinary appends the digits as a big-endian two's complement integer of at least `size` bytes. Avro and Parquet store
+// decimals this way.
 func (n Number) AppendBinary(dst []byte, size int) []byte {
-	var b []byte // the bytes of the number, or of its complement if it is negative
+	var b []byte // the bytes of the number; for a negative number, the bytes of its complement
 	var fill byte
 	if n.Negative {
 		fill = 0xff
@@ -287,8 +287,8 @@ func AppendBinaryDecimal(dst, b []byte, scale int) ([]byte, error) {
 	return appendDigits(dst, large.Append(nil, 10), scale), nil
 }
 
-// AppendFloat appends the shortest JSON that gives the same float of 32 or 64 bits. A whole number ends in ".0",
-// so that it stays a float in Python.
+// AppendFloat appends the shortest JSON that gives the same float of 32 or 64 bits. A whole number ends in ".0", so that the number
+// stays a float in Python.
 func AppendFloat(dst []byte, f float64, bits int) []byte {
 	const scale, unit = 4, 1e4
 	switch size := math.Abs(f); {

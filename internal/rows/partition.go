@@ -11,8 +11,8 @@ const NullPartition = "__HIVE_DEFAULT_PARTITION__"
 // PartitionValue is a directory named Column=Text, without its escapes.
 type PartitionValue struct {
 	Column, Text string
-	// IfDeclared is set for a directory in the source's own path. It becomes a column only if the rows declare a column with that
-	// name.
+	// IfDeclared is set for a directory in the source's own path. Such a directory becomes a column only if the rows declare a
+	// column with that name.
 	IfDeclared bool
 }
 
@@ -23,7 +23,7 @@ type Constant struct {
 	err   error  // a *Rejection, if the value does not fit the column
 }
 
-// Constants are the columns that a file gets from its directories.
+// Constants are the columns that a file gets from the directories in the file's path.
 type Constants []Constant
 
 // Constants returns the partition columns of a file. A value is text, unless its column or field has another type.

@@ -89,8 +89,8 @@ func (s *Scanner) Next() bool {
 	return s.separator() && (s.closing == ']' || s.name()) && s.value()
 }
 
-// NextLabelled is like Next, for an object whose next field is likely to begin with the given Label. If it does, `labelled` is
-// true, and Name and Key are not set.
+// NextLabelled is like Next, for an object whose next field is likely to begin with the given Label. If the field does begin that
+// way, `labelled` is true, and Name and Key are not set.
 func (s *Scanner) NextLabelled(label []byte) (ok, labelled bool) {
 	if !s.separator() {
 		return false, false

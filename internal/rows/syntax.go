@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// The skip functions validate the JSON that starts at b[i]. They return the index after it, or one of these codes.
+// The skip functions validate the JSON that starts at b[i]. They return the index after that JSON, or one of these codes.
 const (
 	badSyntax = -1 - iota
 	badUTF8

@@ -126,7 +126,8 @@ func FromTicks(ticks int64, unit time.Duration) time.Time {
 	return time.Unix(ticks/perSecond, ticks%perSecond*int64(unit)).UTC()
 }
 
-// `moment` converts any kind of time, and truncates it to the type's precision. A time of day is placed on the first day of 1970.
+// `moment` converts any kind of time, and truncates the time to the type's precision. A time of day is placed on the first day of
+// 1970.
 func (c *Converter) moment(v Value, t *Type) (when time.Time, err error) {
 	switch t.Kind {
 	case Instant:
@@ -203,7 +204,7 @@ func parseClock(b []byte) (d time.Duration, rest []byte, ok bool) {
 	return d, b[i:], true
 }
 
-// parseOffset parses Z, UTC, +01, +0100, +01:00 or +01:00:00, and ignores Java's [Europe/Berlin] after it.
+// parseOffset parses Z, UTC, +01, +0100, +01:00 or +01:00:00, and ignores a zone name that Java appends, such as [Europe/Berlin].
 func parseOffset(b []byte) (offset time.Duration, ok bool) {
 	if b[len(b)-1] == ']' {
 		b, _, _ = bytes.Cut(b, []byte("["))

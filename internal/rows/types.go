@@ -1,5 +1,5 @@
-// Package rows defines the row, a JSON object that connectors exchange with programs: the types of its columns, how
-// its fields are found and converted, and the interfaces of formats. It links no format library. See DESIGN.md.
+// Package rows defines the row, a JSON object that connectors exchange with programs. The package defines the types of a row's
+// columns, how fields are found and converted, and the interfaces of formats. It links no format library. See DESIGN.md.
 package rows
 
 import (
@@ -67,7 +67,7 @@ type Type struct {
 	Kind    Kind
 	NotNull bool
 	// Precision is the number of digits of a Decimal, the maximum length of a String in characters, or the maximum length of Bytes;
-	// 0 means any. For times it is the number of digits after the second.
+	// 0 means any. For times, Precision is the number of digits after the second.
 	Precision int
 	Scale     int     // digits of a Decimal after the point
 	Key       *Type   // of a Map

@@ -10,7 +10,7 @@ import (
 // SecretReference matches a reference to a secret. Its groups are the kind, env or file, and the name.
 var SecretReference = regexp.MustCompile(`\$\{(env|file):([^}]*)\}`)
 
-// ResolveSecrets returns the properties with each reference to a secret replaced by its value.
+// ResolveSecrets returns the properties with each reference to a secret replaced by the secret's value.
 func ResolveSecrets(given map[string]string, value func(kind, name string) (string, error)) (map[string]string, error) {
 	out := make(map[string]string, len(given))
 	for _, name := range slices.Sorted(maps.Keys(given)) {

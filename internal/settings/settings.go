@@ -1,4 +1,4 @@
-// Package settings fills tagged structs from the properties of a connector or format, and describes them for the
+// Package settings fills tagged structs from the properties of a connector or format, and describes those properties for the
 // reference pages.
 //
 //	type Settings struct {
@@ -7,9 +7,9 @@
 //		Wait  time.Duration `key:"wait" default:"5 s" min:"1 ms" max:"1 h" doc:"How long to wait."`
 //	}
 //
-// A field is a string, bool, int, int64, []string (separated by commas or semicolons), time.Duration,
-// flinkunits.Size or *time.Location, or its pointer is an encoding.TextUnmarshaler. Embedded structs add their fields.
-// Errors never quote a free-form string, which may be a secret.
+// A field is a string, bool, int, int64, []string (separated by commas or semicolons), time.Duration, flinkunits.Size or
+// *time.Location. A field may also have any type whose pointer implements encoding.TextUnmarshaler. The fields of embedded structs
+// are included. Errors never quote a free-form string, which may be a secret.
 package settings
 
 import (
@@ -74,7 +74,7 @@ func Pick(properties map[string]string, targets ...any) error {
 	return nil
 }
 
-// Describe returns the keys of the targets in the order of their fields, each name once.
+// Describe returns the keys of the targets in field order. Each key appears only once.
 func Describe(targets ...any) []Key {
 	var keys []Key
 	for _, target := range targets {

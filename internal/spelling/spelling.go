@@ -46,8 +46,8 @@ func Suggest(written string, candidates []string) string {
 	return ""
 }
 
-// `distance` counts the letters to insert, delete, replace or swap with their neighbor to get from a to b (optimal string
-// alignment).
+// `distance` counts the edits that turn a into b (optimal string alignment). An edit inserts, deletes or replaces a letter, or
+// swaps two adjacent letters.
 func distance(a, b string) int {
 	before, last := make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {

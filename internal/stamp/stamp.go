@@ -27,7 +27,7 @@ func OriginOf(uid string, key []byte, place Place) Origin {
 	return Origin(sum[:len(Origin{})])
 }
 
-// Stamp marks a provisional result, and the values that stateless functions derive from it.
+// Stamp marks a provisional result, and the values that stateless functions derive from that result.
 type Stamp struct {
 	Origin Origin
 	// Version increases with each result of the origin.

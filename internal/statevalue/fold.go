@@ -2,8 +2,8 @@ package statevalue
 
 // Fold merges two successive ops on the same key into one op with the same effect. It appends the merged operand to dst, and
 // returns the extended slice. dst must share no memory with the other arguments, and both operands must have passed CheckOperand.
-// ok is false if no single op has the same effect. That happens with a TTL, where each op has its own time; for float64 sums, which
-// depend on their order; and when one op puts map entries and the other removes entries.
+// ok is false if no single op has the same effect. There are three such cases: the state has a TTL, so each op has its own time;
+// the ops are float64 sums, whose result depends on the order; or one op puts map entries and the other removes entries.
 func (s State) Fold(dst []byte, op1 Op, first []byte, op2 Op, second []byte) (op Op, operand []byte, ok bool) {
 	switch {
 	case op2 == OpPut || op2 == OpDelete || op2 == OpStored:

@@ -67,7 +67,7 @@ func NextKey(keys []byte) (key, rest []byte, err error) { return chunk(keys) }
 // AppendKey adds a key, which must sort after all existing keys.
 func AppendKey(dst, key []byte) []byte { return appendChunk(dst, key) }
 
-// CheckKeys checks the keys of a map and counts them.
+// CheckKeys checks the keys of a map and counts those keys.
 func CheckKeys(keys []byte) (n int, err error) {
 	var last []byte
 	for ; len(keys) > 0; n++ {

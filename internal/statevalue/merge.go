@@ -4,7 +4,7 @@ import "bytes"
 
 // TTL is how long entries of a state live.
 type TTL struct {
-	// Ms is 0 if the state has no TTL, in which case its values have no timestamps.
+	// Ms is 0 if the state has no TTL, in which case the state's values have no timestamps.
 	Ms int64
 	// NowMs is the time of the current change or read.
 	NowMs int64

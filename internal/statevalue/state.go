@@ -5,8 +5,7 @@ import (
 	"fmt"
 )
 
-// Kind is the kind of a state, as far as ops need it. Reducing and aggregating states
-// are Value.
+// Kind is the kind of a state, with only the distinctions that matter to ops. Reducing and aggregating states are Value.
 type Kind uint8
 
 // The kinds of state. Snapshots store these numbers.
@@ -16,7 +15,8 @@ const (
 	Map   Kind = 2
 )
 
-// Type is the declared type of a state, as far as ops need it. For a list or a map, it is the type of the elements or values.
+// Type is the declared type of a state, with only the distinctions that matter to ops. For a list or a map, Type is the type of the
+// elements or values.
 type Type uint8
 
 // The types. Snapshots store these numbers.
@@ -40,7 +40,7 @@ func (t Type) size() int {
 	return 0
 }
 
-// Op is an operation on a key. Its values are those of FlushOp.
+// Op is an operation on a key. The numbers are the same as in FlushOp.
 type Op = byte
 
 // The operations.
@@ -53,7 +53,7 @@ const (
 	OpAppend    Op = 6
 	OpMapPut    Op = 7
 	OpMapDelete Op = 8
-	// OpStored sets a list or map with its timestamps, as it was stored. Clients never send it.
+	// OpStored sets a list or map in its stored form, including timestamps. Clients never send this op.
 	OpStored Op = 64
 )
 
@@ -125,8 +125,7 @@ func (s State) Allows(op Op) bool {
 	return false
 }
 
-// CheckStored checks a stored value, as it comes from a snapshot. Errors:
-// ErrMalformed, ErrSize.
+// CheckStored checks a stored value that comes from a snapshot. Errors: ErrMalformed, ErrSize.
 func (s State) CheckStored(stored []byte) error {
 	var err error
 	n, timed := 1, s.TTLMs > 0

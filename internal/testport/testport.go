@@ -1,10 +1,10 @@
 // Package testport reserves ports for tests.
 //
-// A node that is killed and restarted needs its old port, which port 0 would not give it. No other test may take the port in
-// between, or the node's peers would find a node of another cluster there. A test process therefore owns each of its ports until
-// the process ends, whether or not anything listens on the port. The process reserves a port by holding the UDP port with the same
-// number. The kernel releases the UDP port no matter how the process ends. That port has the same scope as the TCP port, and
-// nothing else here uses UDP.
+// A test process owns each of its ports until the process ends, whether or not anything listens on the port. The reason is that a
+// node which is killed and restarted needs its old port again, so it cannot listen on port 0. If another test took the port in
+// between, the node's peers would find a node of another cluster there. The process reserves a TCP port by holding the UDP port
+// with the same number. The UDP port has the same scope as the TCP port, and nothing else here uses UDP. The kernel releases the
+// UDP port no matter how the process ends.
 package testport
 
 import (
@@ -16,8 +16,8 @@ import (
 )
 
 // `from` and `until` bound the range of ports that tests get. The range lies below the ephemeral ports (from 32768), so that no
-// outgoing connection takes the port of a restarting node. It also avoids the ports of `holdfast cluster start` (from 12000) and of
-// the end-to-end tests' Kafka (from 19092), which are not reserved.
+// outgoing connection takes the port of a restarting node. The range also avoids the ports of `holdfast cluster start` (from 12000)
+// and of the end-to-end tests' Kafka (from 19092), which are not reserved.
 const from, until = 20000, 32000
 
 var (

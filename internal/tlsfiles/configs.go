@@ -2,8 +2,8 @@ package tlsfiles
 
 import "crypto/tls"
 
-// Server returns the configuration for accepting connections: TLS 1.3, with a client certificate required if a CA file is set. Sessions are
-// never resumed, so each connection is checked against the files as they are when it starts.
+// Server returns the configuration for accepting connections: TLS 1.3, with a client certificate required if a CA file is set.
+// Sessions are never resumed, so each connection is checked against the current contents of the files.
 func (s *Source) Server(protocols ...string) *tls.Config {
 	c := s.server(protocols)
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.server(protocols), nil }

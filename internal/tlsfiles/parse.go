@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// parse converts the contents of the files into Material. Errors name the files but never quote their content, because one of them
-// is a secret.
+// parse converts the contents of the files into Material. Errors name the files but never quote any content, because one of the
+// files is a secret.
 func (s *Source) parse(raw [][]byte) (*Material, error) {
 	m := &Material{}
 	var err error
@@ -107,7 +107,7 @@ func (f File) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %s: %w", f.Setting, f.Name, fmt.Errorf(format, args...))
 }
 
-// Errorf returns an error about the file. The message names the file and its setting.
+// Errorf returns an error about the file. The message names the file and the setting that refers to the file.
 func (f File) Errorf(format string, args ...any) error { return f.errorf(format, args...) }
 
 // VerifiedBy checks that peers with the same CAs accept the certificate for each of the given uses.

@@ -1,8 +1,9 @@
-// Package tlsfiles loads certificates from files and picks up changes to them, so that they can be rotated without a restart.
+// Package tlsfiles loads certificates from files and picks up changes to the files, so that certificates can be rotated without a
+// restart.
 //
 // The files are read at every handshake, and parsed when their content has changed. That costs a few microseconds per handshake,
 // and needs no timer, no goroutine, and no watcher that could miss an event. It works with files that are replaced, written in
-// place, or reached through links that are switched. Errors name each file together with its setting.
+// place, or reached through links that are switched. Errors name each file together with the setting that refers to the file.
 package tlsfiles
 
 import (
@@ -18,22 +19,22 @@ import (
 	"time"
 )
 
-// File is the path of a file, and the name of the setting that gave it.
+// File is the path of a file, and the name of the setting that supplied the path.
 type File struct{ Setting, Name string }
 
 // Files names the TLS files of one end of a connection.
 type Files struct {
-	// Cert holds this end's certificate, followed by any intermediate certificates, and Key holds its private key. Both are PEM.
-	// Without them, this end presents no certificate.
+	// Cert holds this end's certificate, followed by any intermediate certificates, and Key holds the certificate's private key.
+	// Both files are PEM. If they are not set, this end presents no certificate.
 	Cert, Key File
 	// CA holds the trusted CA certificates, in PEM.
 	CA File
-	// Optional lets clients connect to a server without a certificate. A certificate that they do present must still be issued by
-	// CA.
+	// Optional lets clients connect to a server without a certificate. A certificate that a client does present must still be
+	// issued by CA.
 	Optional bool
 }
 
-// Missing describes a file that is not set although another file needs it.
+// Missing describes a file that is not set although another setting requires it.
 type Missing struct {
 	// Setting names the setting that is not set.
 	Setting string
@@ -75,8 +76,8 @@ type Source struct {
 	warned string
 }
 
-// Open reads all files that are set. If `check` is not nil, it is called to validate the material now and after every change. If
-// `log` is not nil, changes are logged to it.
+// Open reads all files that are set. If `check` is not nil, `check` is called to validate the material now and after every change.
+// If `log` is not nil, changes are logged there.
 func Open(files Files, check func(*Material) error, log *slog.Logger) (*Source, error) {
 	if m := files.Incomplete(); m != nil {
 		return nil, m

@@ -108,7 +108,7 @@ func (ca *CA) Write(dir, file string, l Leaf) (cert, key string) {
 	return WriteFile(ca.t, filepath.Join(dir, file+".crt"), c), WriteFile(ca.t, filepath.Join(dir, file+".key"), k)
 }
 
-// WriteFile replaces a file atomically, as a certificate rotation should, and returns its name.
+// WriteFile replaces a file atomically, as a certificate rotation should, and returns the file's name.
 func WriteFile(t testing.TB, name string, content []byte) string {
 	t.Helper()
 	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))

@@ -11,7 +11,7 @@ import (
 type Build struct {
 	Version string `json:"version"`
 	Go      string `json:"go"`
-	// Commit is the revision. It is complete for a build in a checkout, abbreviated for an installed module, and empty if it is
+	// Commit is the revision: the full hash for a build in a checkout, an abbreviated hash for an installed module, or empty if
 	// unknown.
 	Commit string `json:"commit,omitempty"`
 	// Modified is set if the checkout had uncommitted changes.
@@ -19,8 +19,8 @@ type Build struct {
 }
 
 // `packaged` is the commit of a build by `make packages`, followed by +dirty if there were uncommitted changes. The linker sets
-// this variable. The go command's own stamp is unsuitable, because it differs between a clone and a work tree, and both must
-// produce identical packages.
+// this variable. The go command's own stamp is unsuitable, because that stamp differs between a clone and a work tree, and both
+// must produce identical packages.
 var packaged string
 
 // ThisBuild describes the running program.

@@ -9,7 +9,7 @@ import (
 )
 
 // Apply applies the sections as one change. Changes to a list or map that is divided into rows are applied to those rows. If
-// `divide` is set, Apply also divides any list or map that would become too large for one value. It returns the errors of the
+// `divide` is set, Apply also divides any list or map that would become too large for one value. Apply returns the errors of the
 // store.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) error {
 	if s.values {
@@ -39,7 +39,7 @@ func (s *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) e
 	}
 }
 
-// translation turns operations on divided lists and maps into operations on their rows.
+// translation turns operations on divided lists and maps into operations on the rows of those lists and maps.
 type translation struct {
 	s    *State
 	out  []keyedstate.Section
@@ -52,13 +52,13 @@ type translation struct {
 // `kept` tracks a divided list or map during a batch.
 type kept struct {
 	head    head
-	gone    bool     // an operation of the batch has deleted or replaced it
+	gone    bool     // an operation of the batch has deleted or replaced the list or map
 	written [][]byte // rows that the batch has written
 	grown   bool     // the head has changed
 }
 
-// translate returns `sections` with each operation on a divided value replaced by operations on its rows. Other sections are
-// returned unchanged.
+// translate returns `sections` with each operation on a divided value replaced by operations on the value's rows. Other sections
+// are returned unchanged.
 func (s *State) translate(sections []keyedstate.Section, stay map[place]bool) ([]keyedstate.Section, error) {
 	t := translation{s: s, stay: stay}
 	for i := range sections {
@@ -291,8 +291,8 @@ func putEntries(out *keyedstate.Section, p *place, entries []byte, written func(
 	return nil
 }
 
-// hasOwnRow reports whether no other entry of a map can share the row of this key. The store can then replace or delete the row without
-// reading it. Longer keys are hashed, and may collide.
+// hasOwnRow reports whether no other entry of a map can share the row of this key. The store can then replace or delete the row
+// without reading the row first. Longer keys are hashed, and may collide.
 func hasOwnRow(key []byte) bool { return len(key) <= longestWhich }
 
 // remove deletes all rows of a list or map.

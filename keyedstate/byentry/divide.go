@@ -65,8 +65,8 @@ func (s *State) grown(sections []keyedstate.Section) *additions {
 	return &grown
 }
 
-// divideValues divides into rows each plain value to which the batch appends. If the batch sets such a value before appending to
-// it, divideValues applies that change first.
+// divideValues divides into rows each plain value to which the batch appends. If the batch sets such a value before the append,
+// divideValues applies that change first.
 func (s *State) divideValues(sections []keyedstate.Section, nowMs int64) error {
 	for i := range sections {
 		sec := &sections[i]
@@ -82,7 +82,8 @@ func (s *State) divideValues(sections []keyedstate.Section, nowMs int64) error {
 }
 
 // divideValuesOf is divideValues for one section. The operations that set a key's value before its first APPEND are applied first,
-// and removed from the section. That is safe because a value that arrives in pieces is incomplete until its last piece anyway.
+// and removed from the section. That is safe because a value that arrives in pieces is incomplete anyway until the last piece
+// arrives.
 func (s *State) divideValuesOf(state int, sec *keyedstate.Section, nowMs int64) error {
 	before := keyedstate.Section{StateID: sec.StateID, KeyGroup: sec.KeyGroup}
 	after := before

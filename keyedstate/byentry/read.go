@@ -68,8 +68,8 @@ func (s *State) GetDividing(stateID uint32, keyGroup int64, keyLengths []uint32,
 	return s.Get(stateID, keyGroup, keyLengths, keys, dst, nowMs)
 }
 
-// DivideRead divides each list or map under the given keys that is longer than WholeBytes. Call it before a client reads those
-// keys.
+// DivideRead divides each list or map under the given keys that is longer than WholeBytes. Call DivideRead before a client reads
+// those keys.
 func (s *State) DivideRead(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, nowMs int64) error {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil || s.cfg.States[state].Kind == keyedstate.KindValue {
@@ -216,7 +216,7 @@ func (s *State) Whole(stateID uint32, keyGroup int64, key []byte, limit int, now
 	}
 }
 
-// inOrder sorts the entries of a map by key. Rows are already in that order, except for those with very long keys.
+// inOrder sorts the entries of a map by key. Rows are already in that order, except for rows with very long keys.
 func (s *State) inOrder(stateID uint32, value []byte) ([]byte, error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil || s.cfg.States[state].Kind != keyedstate.KindMap {

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// WholeBytes is the size up to which a list or map stays one value. A longer one is divided when a client that can read by entry reads it.
+	// WholeBytes is the size up to which a list or map stays one value. A longer list or map is divided when it is read by a client
+	// that supports reading by entry.
 	WholeBytes = 64 << 10
 	// listRowBytes is the size at which a row of a divided list is full, so that further elements start a new row.
 	listRowBytes = 4 << 10
@@ -29,7 +30,8 @@ type Store interface {
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 }
 
-// State wraps a store so that its lists and maps may be divided into rows. Only reads may be concurrent, and only if the store allows that.
+// State wraps a store so that the store's lists and maps may be divided into rows. Only reads may be concurrent, and only if the
+// store allows that.
 type State struct {
 	store Store
 	cfg   *keyedstate.SpaceConfig
@@ -44,7 +46,8 @@ type State struct {
 func New(store Store, cfg *keyedstate.SpaceConfig) *State { return &State{store: store, cfg: cfg} }
 
 // WithValues lets plain values arrive in pieces, with each APPEND adding bytes to a key's value. A value is incomplete until its
-// last piece arrives. A client may therefore use pieces only if its state is restored from a checkpoint after the client dies.
+// last piece arrives. A client may therefore use pieces only if the client's state is restored from a checkpoint after the client
+// dies.
 func (s *State) WithValues() *State {
 	s.values = true
 	return s
@@ -115,7 +118,7 @@ func (s *State) found(i int) {
 // `place` identifies one key of one state.
 type place struct {
 	state int    // index in the configuration
-	named int64  // the key group as a section names it
+	named int64  // the key group, in the form used by a Section
 	key   string // of the list or map
 }
 

@@ -17,8 +17,8 @@ func (s *State) Any() bool {
 	return false
 }
 
-// Shown returns the key under which a stored key is shown to users. For a row, that is the key of its list or map. Any other key is
-// returned unchanged. ok is false for a row that holds no content.
+// Shown returns the key under which a stored key is shown to users. For a row, the result is the key of the row's list or map. Any
+// other key is returned unchanged. ok is false for a row that holds no content.
 func Shown(key []byte) (shown []byte, ok bool) {
 	of, kind, _, row := keyedstate.SplitRow(key)
 	if !row {
@@ -33,8 +33,8 @@ func IsHead(key []byte) bool {
 	return row && kind == keyedstate.RowHead
 }
 
-// HeadAs converts the value of a head row when its state gains or loses a TTL. `was` and `now` say whether the state has a TTL
-// before and after the change.
+// HeadAs converts the value of a head row when the row's state gains or loses a TTL. `was` and `now` say whether the state has a
+// TTL before and after the change.
 func HeadAs(value []byte, was, now bool) []byte {
 	if was && len(value) >= statevalue.TimeBytes {
 		value = value[statevalue.TimeBytes:]

@@ -1,3 +1,3 @@
-// Package timers finds a subtask's due timers, in time order across all of its key groups. Timer keys are encoded by
+// Package timers finds a subtask's due timers, in time order across all of the subtask's key groups. Timer keys are encoded by
 // keyedstate.TimerKey.
 package timers

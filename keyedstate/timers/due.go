@@ -8,8 +8,8 @@ type Query struct {
 	UntilMs int64
 	// After is the key of the timer after which to start, or empty to start with the first.
 	After []byte
-	// Limit and MaxBytes limit the number of timers in the answer and their size. Timers that differ only in their key groups are
-	// returned together, even if that exceeds a limit.
+	// Limit and MaxBytes limit the number of timers in the answer and the total size of those timers. Timers that differ only in
+	// their key groups are returned together, even if that exceeds a limit.
 	Limit, MaxBytes int
 }
 
@@ -22,7 +22,7 @@ type Due struct {
 	NextMs *int64
 }
 
-// add appends the next timer. If the timer is not due or does not fit, add records its time in NextMs and returns false.
+// add appends the next timer. If the timer is not due or does not fit, add records the timer's time in NextMs and returns false.
 func (d *Due) add(t *timer, q *Query) bool {
 	at := keyedstate.TimerTime(t.key)
 	full := len(d.Lengths) >= q.Limit || len(d.Lengths) > 0 && len(d.Keys)+len(t.key) > q.MaxBytes

@@ -14,8 +14,8 @@ type Store interface {
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 }
 
-// Table is an unordered Store. Reading one page from it means examining all timers of the key group, so an Index reads more timers
-// at a time.
+// Table is an unordered Store. Reading one page from a Table means examining all timers of the key group, so an Index reads more
+// timers at a time.
 type Table interface {
 	Store
 	// Entries returns the number of timers in the given state.
@@ -34,9 +34,9 @@ const (
 	everything = "\xff\xff"
 )
 
-// Index caches the earliest timers of one state, in time order. It reads them from the store on demand, key group by key group, and
-// is notified of every change. The cost of a query thus depends on its result, not on how many timers wait or whether the backend
-// is ordered. It is safe for concurrent use.
+// Index caches the earliest timers of one state, in time order. The Index reads timers from the store on demand, key group by key
+// group, and is notified of every change. The cost of a query thus depends on the size of the result, not on how many timers wait
+// or whether the backend is ordered. An Index is safe for concurrent use.
 type Index struct {
 	cfg     *keyedstate.SpaceConfig
 	stateID uint32
@@ -126,7 +126,7 @@ func (x *Index) readOn(st Store) error {
 			if t.group >= end {
 				break
 			}
-			// Keys that are not timers occur only if a tool wrote them into a savepoint.
+			// Keys that are not timers occur only if a tool wrote such keys into a savepoint.
 			if _, ok := keyedstate.SplitTimer(page.Keys[at : at+int(n)]); ok && t.key > x.through[t.group-x.cfg.Start] {
 				x.take(t)
 			}
@@ -179,8 +179,8 @@ func (x *Index) Apply(sec *keyedstate.Section) {
 	}
 }
 
-// dropAsked forgets the timers that precede the start of the newest query. The reader has fired them, and their deletions will
-// follow.
+// dropAsked forgets the timers that precede the start of the newest query. The reader has fired those timers, and their deletions
+// will follow.
 func (x *Index) dropAsked() {
 	x.floor = x.after
 	x.next.sorted = x.next.after(x.floor)

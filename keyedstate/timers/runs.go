@@ -32,7 +32,7 @@ type runs struct {
 	room   keysort.Room
 }
 
-// len counts all entries, including deletions and the timers that they delete.
+// len counts all entries, including deletions and the timers that those deletions remove.
 func (r *runs) len() int {
 	n := len(r.fresh)
 	for _, run := range r.sorted {
@@ -60,7 +60,7 @@ func (r *runs) sort(all bool) {
 	}
 }
 
-// `pack` copies the keys of `run`, so that they are adjacent in memory and do not keep other allocations alive.
+// `pack` copies the keys of `run`, so that the keys are adjacent in memory and do not keep other allocations alive.
 func pack(run []timer) {
 	size := 0
 	for i := range run {
@@ -79,7 +79,7 @@ func pack(run []timer) {
 }
 
 // `newest` keeps only the last change of each timer in `run`. If `oldest` is set, it also drops deletions, because there is no
-// older run for them to apply to.
+// older run that a deletion could apply to.
 func newest(run []timer, oldest bool) []timer {
 	out := run[:0]
 	for i := range run {

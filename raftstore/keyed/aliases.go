@@ -3,7 +3,7 @@ package keyed
 import "github.com/holdfast-io/holdfast/keyedstate"
 
 // This file keeps the names under which release 0.1.0 exported the contents of package keyedstate. State backends that were written
-// for that release use them; new code imports package keyedstate.
+// for that release use these names; new code imports package keyedstate.
 
 type (
 	// Section is keyedstate.Section.

@@ -39,8 +39,8 @@ func (s *Store) Apply(id uint64, sections []keyedstate.Section, nowMs int64) err
 	return nil
 }
 
-// Load is like Apply for stored values, as Get and Scan return them. Every op is a PUT, and values with a TTL already have their timestamps.
-// Nothing is stamped, and nothing expires. It returns the errors of Apply.
+// Load is like Apply, but takes values in stored form, as returned by Get and Scan. Every op is a PUT, and values with a TTL
+// already have their timestamps. Nothing is stamped, and nothing expires. Load returns the errors of Apply.
 func (s *Store) Load(id uint64, sections []keyedstate.Section) error {
 	sp, err := s.space(id)
 	if err != nil {
@@ -74,8 +74,8 @@ func (f *flush) apply(sp *space, sections []keyedstate.Section) error {
 	return err
 }
 
-// `fits` reports whether the flush stays within all limits even if every key is new. Most flushes do, and those need no undo log
-// for a rollback.
+// `fits` reports whether the flush stays within all limits even if every key is new. Most flushes do, and such flushes need no undo
+// log for a rollback.
 func (f *flush) fits(sp *space) bool {
 	for i := range sp.live {
 		if f.Bound(i) == 0 {
@@ -92,7 +92,7 @@ func (f *flush) fits(sp *space) bool {
 	return true
 }
 
-// `limits` checks the current size of each state that the flush touched against its limit.
+// `limits` checks that each state touched by the flush is currently within its size limit.
 func (f *flush) limits(sp *space) error {
 	for i := range sp.live {
 		limit := sp.cfg.States[i].MaxBytes

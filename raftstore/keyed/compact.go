@@ -11,8 +11,8 @@ import (
 // minGarbage is the threshold for compaction: even a small arena is compacted only once it has more dead bytes than this.
 const minGarbage = 1 << 10
 
-// appendEntry writes an entry at the end of the arena, and returns its offset. The parameter `room` is the capacity for the value, in
-// bytes.
+// appendEntry writes an entry at the end of the arena, and returns the entry's offset. The parameter `room` is the capacity for the
+// value, in bytes.
 func (t *table) appendEntry(key, value []byte, room int) uint32 {
 	off := len(t.arena)
 	size := entryHeader + len(key) + room
@@ -39,7 +39,7 @@ func (t *table) reserve(n int) {
 	t.arena = grown
 }
 
-// entrySize returns the number of arena bytes that the entry at offset `off` occupies, whether it is live or dead.
+// entrySize returns the number of arena bytes that the entry at offset `off` occupies, whether the entry is live or dead.
 func (t *table) entrySize(off int) int {
 	e := t.arena[off:]
 	keyLen := binary.LittleEndian.Uint32(e) &^ deadBit
@@ -70,16 +70,16 @@ func (t *table) each(f func(off uint32, key, value []byte) bool) {
 	}
 }
 
-// maybeCompact compacts the arena when more than a quarter of it is garbage, which amortizes each compaction over the changes since
-// the last one.
+// maybeCompact compacts the arena when more than a quarter of the arena is garbage, which amortizes each compaction over the
+// changes since the last one.
 func (t *table) maybeCompact() {
 	if t.garbage > minGarbage && t.garbage > len(t.arena)/4 {
 		t.compact()
 	}
 }
 
-// `compact` slides the live entries to the front of the arena, in place and in order, and gives memory back if most of it is no
-// longer needed.
+// `compact` slides the live entries to the front of the arena, in place and in order, and gives memory back if most of the arena is
+// no longer needed.
 func (t *table) compact() {
 	to := 0
 	for off := 0; off < len(t.arena); {
@@ -103,7 +103,7 @@ func (t *table) compact() {
 	}
 }
 
-// `relocate` updates the slot of the entry at offset `off` so that it points to offset `to`.
+// `relocate` updates the slot of the entry at offset `off` so that the slot points to offset `to`.
 func (t *table) relocate(off, to uint32) {
 	mask := uint32(len(t.slots) - 1)
 	i := uint32(xxhash.Sum64(t.key(off))) & mask

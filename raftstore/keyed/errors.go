@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Errors of a Store, in addition to those of package keyedstate. All of them mean "not applied" and depend only on contents and
-// input, so every replica returns the same one.
+// Errors of a Store, in addition to the errors of package keyedstate. Each error means "not applied" and depends only on contents
+// and input, so every replica returns the same one.
 var (
 	// ErrUnknownSpace means that no space has the given subtask id.
 	ErrUnknownSpace = errors.New("keyed: unknown space")

@@ -10,7 +10,7 @@ import (
 
 // `cleaner` tracks the progress of removing expired entries. It walks through the tables of the states with a TTL at a limited
 // rate: each flushed op earns credit, and cleaning a table spends credit. The work depends only on contents and commands, so every
-// replica removes the same entries at the same log index. It is part of the snapshot.
+// replica removes the same entries at the same log index. The cleaner is part of the snapshot.
 type cleaner struct {
 	state, group uint32 // indices: the next table
 	credit       uint64

@@ -2,9 +2,8 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// Frozen is an immutable state of a space. It may be read by any number of
-// goroutines with no lock, for as long as it is held, whatever happens to the
-// Store meanwhile.
+// Frozen is an immutable state of a space. Any number of goroutines may read a Frozen without a lock, regardless of later changes
+// to the Store.
 type Frozen struct {
 	cfg    keyedstate.SpaceConfig
 	states []stateData

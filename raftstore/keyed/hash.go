@@ -9,9 +9,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Hash returns a digest of the contents: configurations, live entries, frozen versions and byte totals. It does not depend on the
-// history, on the layout of tables or on whether the contents came by log or by snapshot. It reads every entry once. It detects
-// replicas that differ, but does not protect against forgery.
+// Hash returns a digest of the contents: configurations, live entries, frozen versions and byte totals. The digest does not depend
+// on the history, on the layout of tables or on whether the contents came by log or by snapshot. Hash reads every entry once. The
+// digest detects replicas that differ, but does not protect against forgery.
 func (s *Store) Hash() uint64 {
 	spaces := make([]viewSpace, 0, len(s.spaces))
 	for _, id := range slices.Sorted(maps.Keys(s.spaces)) {
@@ -86,7 +86,7 @@ func (h *hasher) state(d *stateData) {
 	}
 }
 
-// `sum` adds up the hashes of all entries, so that their order does not matter.
+// `sum` adds up the hashes of all entries, so that the order of the entries does not matter.
 func (t *table) sum() uint64 {
 	total := uint64(0)
 	t.each(func(_ uint32, key, value []byte) bool {
@@ -96,8 +96,8 @@ func (t *table) sum() uint64 {
 	return total
 }
 
-// `mix` applies the finalizer of splitmix64 (Steele, Lea, Flood 2014) to x. It is a bijection in which each bit of x affects every
-// bit of the result. Mixing keeps key hashes and value hashes from cancelling each other when they are summed.
+// `mix` applies the finalizer of splitmix64 (Steele, Lea, Flood 2014) to x. The finalizer is a bijection in which each bit of x
+// affects every bit of the result. Mixing keeps key hashes and value hashes from cancelling each other when they are summed.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -2,8 +2,8 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// These methods find data that is near a limit, for warnings to the user. They walk through a whole state, whose size is limited.
-// Replicated code never uses them.
+// These methods find data that is near a limit, for warnings to the user. The methods walk through a whole state, whose size is
+// limited. Replicated code never calls these methods.
 
 // LiveBytes is like Bytes, but leaves out entries that have expired by nowMs. Such entries are removed only by flushes.
 func (s *Store) LiveBytes(id uint64, stateID uint32, nowMs int64) (bytes, entries int64, err error) {
@@ -32,7 +32,7 @@ func (s *Store) LiveBytes(id uint64, stateID uint32, nowMs int64) (bytes, entrie
 }
 
 // Largest returns the key that takes the most space in a state, and the size of that space. The rows of a divided list or map count
-// towards its key.
+// towards the key of that list or map.
 func (s *Store) Largest(id uint64, stateID uint32) (key []byte, bytes int64) {
 	sp, err := s.space(id)
 	if err != nil {

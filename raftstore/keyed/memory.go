@@ -10,7 +10,7 @@ const (
 
 // MemoryBytes returns the memory that the tables and directories of all spaces take, live and frozen, in bytes. A table that
 // several images share counts once. The call takes O(images x key groups) time and its result depends on history, so Apply must not
-// use it.
+// use MemoryBytes.
 func (s *Store) MemoryBytes() (bytes int64) {
 	for _, sp := range s.spaces {
 		bytes += sp.memoryBytes()
@@ -18,7 +18,7 @@ func (s *Store) MemoryBytes() (bytes int64) {
 	return bytes
 }
 
-// MemoryOf is like MemoryBytes for the given spaces. It includes room for one more copy of their live tables, because after a
+// MemoryOf is like MemoryBytes for the given spaces. It includes room for one more copy of the spaces' live tables, because after a
 // checkpoint or a Raft snapshot, just a few changes can cause all of those tables to be copied. An unknown space counts as 0.
 func (s *Store) MemoryOf(ids []uint64) (bytes int64) {
 	for _, id := range ids {

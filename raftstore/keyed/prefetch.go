@@ -8,8 +8,8 @@ import "github.com/holdfast-io/holdfast/keyedstate"
 const warmBatch = 32
 
 // `warm` prefetches the slots and entries of up to warmBatch keys, given their hashes. It first reads the slot at which each search
-// begins, and then the entry of the first slot with a matching hash. The result is meaningless; it only keeps the loads from being
-// optimized away.
+// begins, and then the entry of the first slot with a matching hash. The result is meaningless; returning it only keeps the loads
+// from being optimized away.
 func (d *stateData) warm(cfg *keyedstate.SpaceConfig, named int, hashes []uint64) (sink byte) {
 	if d.groups == nil {
 		return 0

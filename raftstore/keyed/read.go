@@ -10,7 +10,7 @@ import (
 
 // Read builds a Store from the output of View.Write. It reads exactly up to the end record, in small pieces, so r should be
 // buffered. Tables that were shared are shared again. All input is validated: corrupt input causes an error, never a panic, and
-// uses memory only in proportion to its size. Errors: ErrCorruptSnapshot, and the errors of r.
+// uses memory only in proportion to the size of the input. Errors: ErrCorruptSnapshot, and the errors of r.
 func Read(r io.Reader) (*Store, error) {
 	rr := &recordReader{r: r, sum: xxhash.New()}
 	if err := readHeader(rr); err != nil {
@@ -50,8 +50,8 @@ func readHeader(rr *recordReader) error {
 	return nil
 }
 
-// `restorer` collects spaces record by record. It builds directories only after the checksum has been verified, because they are
-// much larger than the records that describe them.
+// `restorer` collects spaces record by record. It builds directories only after the checksum has been verified, because a directory
+// is much larger than the records that describe it.
 type restorer struct {
 	spaces []*restoredSpace
 	open   *openTable // the table to which the next `entries` records belong
@@ -70,7 +70,7 @@ type restoredImage struct {
 	places  []placed // ascending
 }
 
-// `placed` is a table together with its position: the indexes of its state and key group.
+// `placed` is a table together with its position: the indexes of the table's state and key group.
 type placed struct {
 	state, group int
 	table        *table
@@ -81,8 +81,8 @@ type openTable struct {
 	entries, bytes uint64 // as declared
 }
 
-// The epochs of restored tables and spaces. The live state owns the tables that only it refers to, and clones any other table
-// before first writing to it.
+// The epochs of restored tables and spaces. The live state owns the tables that nothing else refers to. Any other table is cloned
+// before the first write.
 const (
 	sharedEpoch = 0
 	ownEpoch    = 1

@@ -103,7 +103,7 @@ func (re *restorer) entries(p *payload) error {
 	return nil
 }
 
-// `insert` adds an entry, after checking that the configuration allows it and that its key is new.
+// `insert` adds an entry, after checking that the configuration allows the entry and that the key is new.
 func (o *openTable) insert(cfg *keyedstate.SpaceConfig, key, value []byte) error {
 	if !cfg.KeyFits(key) || len(value) > int(cfg.MaxValueBytes) {
 		return wrapf(ErrCorruptSnapshot, "an entry with a key of %d bytes and a value of %d bytes is too large", len(key), len(value))

@@ -17,7 +17,7 @@ const (
 	recordHeader  byte = 1 // magic, format
 	recordSpace   byte = 2 // id and configuration
 	recordImage   byte = 3 // holds a version; the version's tables follow
-	recordTable   byte = 4 // holds a table's position and totals; its entries follow
+	recordTable   byte = 4 // holds a table's position and totals; the table's entries follow
 	recordEntries byte = 5
 	recordRef     byte = 6 // holds the position of an earlier table of this space
 	recordEnd     byte = 7 // checksum
@@ -33,8 +33,7 @@ const (
 	maxPayload = chunkBytes + keyedstate.MaxKeyBytes + keyedstate.MaxValueBytes + 1<<10
 )
 
-// recordWriter builds records in one buffer and writes it in chunks. After an
-// error it writes no more.
+// recordWriter builds records in one buffer and writes the buffer out in chunks. After an error, nothing more is written.
 type recordWriter struct {
 	w     io.Writer
 	buf   []byte
@@ -74,7 +73,7 @@ func (w *recordWriter) flush() {
 	w.buf = w.buf[:0]
 }
 
-// `close` writes the end record, which holds a checksum over every byte before it.
+// `close` writes the end record, which holds a checksum over all preceding bytes.
 func (w *recordWriter) close() error {
 	w.flush()
 	sum := w.sum.Sum64()

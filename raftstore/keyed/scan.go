@@ -13,8 +13,8 @@ const MaxScanRows = 1 << 16
 // Scan returns the entries of a state that follow a cursor, ordered by key group and key. Version 0 is the live state. A page holds
 // at most `limit` entries and maxBytes bytes of keys and values, but at least one entry. The cursor `next` continues after the last
 // entry, and the result `done` means that there are no more entries. A key that exists throughout a sequence of pages appears
-// exactly once, whatever is written between the pages. A page visits every entry of each key group that it touches. Errors:
-// ErrUnknownSpace, ErrUnknownVersion, ErrUnknownState, ErrMalformed for a limit below 1.
+// exactly once, whatever is written between the pages. To build a page, Scan visits every entry of each key group that the page
+// touches. Errors: ErrUnknownSpace, ErrUnknownVersion, ErrUnknownState, ErrMalformed for a limit below 1.
 //
 // Reads of the live state may run concurrently with each other, but not with the writer.
 func (s *Store) Scan(id, version uint64, stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {

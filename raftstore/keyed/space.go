@@ -30,8 +30,8 @@ type stateData struct {
 	groups  []*table // indexed by key group - Start; a nil slice or element means empty
 	bytes   int64    // the total size of the live entries' keys and values
 	entries int64
-	// `rows` is set if the state has held rows of divided lists or maps since this copy of the state was created. If it is not set,
-	// there is no need to look for rows.
+	// `rows` is set if the state has held rows of divided lists or maps since this copy of the state was created. If `rows` is not
+	// set, there is no need to look for rows.
 	rows bool
 }
 
@@ -67,7 +67,7 @@ func (sp *space) writable(d *stateData, i int) *table {
 }
 
 // `share` returns a copy of the states with new directories that point to the same tables. The caller must raise the epoch of the
-// space that keeps writing, so that the space clones the shared tables before changing them.
+// space that keeps writing, so that the space clones the shared tables before changing those tables.
 func share(states []stateData) []stateData {
 	out := slices.Clone(states)
 	for i := range out {
@@ -76,7 +76,7 @@ func share(states []stateData) []stateData {
 	return out
 }
 
-// `find` returns the position of the given version, or the position at which it would be inserted.
+// `find` returns the position of the given version, or the position at which that version would be inserted.
 func (sp *space) find(version uint64) (int, bool) {
 	return slices.BinarySearchFunc(sp.versions, version, func(im image, v uint64) int {
 		if im.version < v {

@@ -2,8 +2,8 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// Subtask is the state of one subtask in the Store, with the methods of a state backend. It is valid while its space exists, and follows the
-// Store's rules for concurrent reads and writes.
+// Subtask is the state of one subtask in the Store, with the methods of a state backend. A Subtask is valid while its space exists,
+// and follows the Store's rules for concurrent reads and writes.
 type Subtask struct {
 	store   *Store
 	id      uint64

@@ -18,14 +18,14 @@ const (
 	// deadBit in the key length marks an entry that no slot refers to.
 	deadBit = 1 << 31
 	// maxTableBytes limits the sum of entryHeader + key + value over the live entries. That sum depends only on the contents, so
-	// replicas agree on it whatever garbage they hold. Even with the slack and garbage that compact.go allows, the arena stays
-	// addressable by a uint32.
+	// replicas agree on the sum even if they hold different amounts of garbage. Even with the slack and garbage that compact.go
+	// allows, the arena stays addressable by a uint32.
 	maxTableBytes = 512 << 20
 )
 
 // A table holds the entries of one state in one key group, without a pointer for each key. `slots` is an open-addressing index with
-// linear probing over the entries in one arena. A slot is 0, or hash<<32 | offset+1 with the low 32 bits of the key's hash. A probe
-// therefore touches the arena only if the hashes match, and growing the index reads no key.
+// linear probing over the entries in one arena. A slot is either 0 or hash<<32 | offset+1, where hash is the low 32 bits of the
+// key's hash. A probe therefore touches the arena only if the hashes match, and growing the index reads no key.
 type table struct {
 	// `epoch` is the space's epoch at the time when the space became the table's only owner. The table may be changed only while
 	// this value equals space.epoch.
@@ -56,8 +56,8 @@ func (t *table) clone(epoch uint64) *table {
 // logicalBytes returns the size that maxTableBytes limits.
 func (t *table) logicalBytes() int64 { return t.bytes + int64(t.entries)*entryHeader }
 
-// `find` returns the slot of `key` and the offset of its entry. If the key is absent, it returns the free slot where the key would
-// go. `hash` is the low half of the key's hash.
+// `find` returns the slot of `key` and the offset of the key's entry. If the key is absent, `find` returns the free slot where the
+// key would go. `hash` is the low half of the key's hash.
 func (t *table) find(hash uint32, key []byte) (slot, off uint32, ok bool) {
 	slots, mask := t.slots, uint32(len(t.slots)-1)
 	for i := hash & mask; ; i = (i + 1) & mask {
@@ -109,7 +109,7 @@ func (t *table) put(hash uint32, key, value []byte) {
 	t.insert(slot, hash, key, value)
 }
 
-// `add` combines the value of a key with an 8-byte operand. If the key is absent, the operand becomes its value.
+// `add` combines the value of a key with an 8-byte operand. If the key is absent, the operand becomes the key's value.
 func (t *table) add(typ keyedstate.Type, op keyedstate.Op, hash uint32, key, operand []byte) {
 	slot, off, ok := t.find(hash, key)
 	if ok {
@@ -186,9 +186,8 @@ func (t *table) full() bool { return t != nil && t.logicalBytes() > maxTableByte
 // update.
 func valueRoom(n int) int { return 2*n + 32 }
 
-// remove deletes a key if it is there. It closes the gap in
-// the probe sequences instead of leaving a tombstone, so that deletes never
-// make later lookups slower.
+// remove deletes a key if it is there. remove closes the gap in the probe sequences instead of leaving a tombstone, so that deletes
+// never make later lookups slower.
 func (t *table) remove(hash uint32, key []byte) {
 	slot, off, ok := t.find(hash, key)
 	if !ok {

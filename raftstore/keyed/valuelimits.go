@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// valuesFit reports whether no list or map can become too large, even if all operands for its state went to that one value. Most
+// valuesFit reports whether no list or map can become too large, even if all operands for the state went to that one value. Most
 // flushes fit.
 func (f *flush) valuesFit(sp *space, sections []keyedstate.Section) bool {
 	hashes := f.Hashes()

@@ -7,7 +7,7 @@ import (
 )
 
 // Freeze keeps the live state of a space under the given version number, which must be above 0 and not yet frozen. It takes O(key
-// groups) time; the first later write to each table copies it. Errors: ErrUnknownSpace, ErrVersionExists, ErrMalformed for version
+// groups) time; each table is copied when it is next written. Errors: ErrUnknownSpace, ErrVersionExists, ErrMalformed for version
 // 0.
 func (s *Store) Freeze(id, version uint64) error {
 	sp, err := s.space(id)

@@ -21,8 +21,8 @@ type viewSpace struct {
 	clean  cleaner
 }
 
-// Capture returns a View of the current contents in O(total key groups) time. It counts as a write, because each table is copied
-// once when it is next changed.
+// Capture returns a View of the current contents in O(total key groups) time. Capture counts as a write, because each table is
+// copied once when it is next changed.
 func (s *Store) Capture() *View {
 	v := &View{spaces: make([]viewSpace, 0, len(s.spaces))}
 	for _, id := range slices.Sorted(maps.Keys(s.spaces)) {

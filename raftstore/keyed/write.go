@@ -5,9 +5,8 @@ import (
 	"io"
 )
 
-// Write streams the view as a snapshot, in writes of about 64 KiB or one
-// entry. A table that several versions share is written once. Errors:
-// ErrReleased, and those of w.
+// Write streams the view as a snapshot, in writes of about 64 KiB or one entry. A table that several versions share is written
+// once. Errors: ErrReleased, and the errors of w.
 func (v *View) Write(w io.Writer) error {
 	if v.released {
 		return ErrReleased

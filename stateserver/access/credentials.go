@@ -81,7 +81,8 @@ func ofCertificate(c *x509.Certificate) Identity {
 
 type credentialsKey struct{}
 
-// WithCredentials returns a context whose calls on a Local connection are made with the given credentials. Other connections ignore them.
+// WithCredentials returns a context whose calls on a Local connection are made with the given credentials. Other connections ignore
+// the credentials.
 func WithCredentials(ctx context.Context, c Credentials) context.Context {
 	return context.WithValue(ctx, credentialsKey{}, c)
 }

@@ -72,7 +72,8 @@ func (g *Guard) begin(ctx context.Context, credentials Credentials, name string)
 }
 
 // awaitRules waits until this node's access rules are recent enough to authorize a call. A node that has just started may not know
-// the rules, or even that any exist. A call that changes something is authorized against all rules committed before the call.
+// the rules, or even that any exist. For a call that changes something, the node must have all rules that were committed before the
+// call.
 func (g *Guard) awaitRules(ctx context.Context, name string, m method) *holdfastv1.Error {
 	for attempt := 0; !g.caughtUp() && m.alone != always; attempt++ {
 		switch e := g.node.NotMember(); {

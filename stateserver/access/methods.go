@@ -24,8 +24,8 @@ type method struct {
 	alone alone
 }
 
-// The type `alone` says whether a node that has not yet caught up with the log may authorize a call by the rules on its disk, which
-// may be outdated.
+// The type `alone` says whether a node that has not yet caught up with the log may authorize a call by the rules on its disk. Those
+// rules may be outdated.
 type alone int
 
 const (
@@ -135,8 +135,8 @@ func (c *caller) admit(ctx context.Context, m method, request any) *holdfastv1.E
 	return m.more(ctx, c, request)
 }
 
-// `submission` checks that a submitted job may use its secrets, and the state of the job that it continues from. Whether the
-// submission replaces an existing job is known only when the log applies the submission (see NoTakeOver).
+// `submission` checks that a submitted job may use the secrets that it names, and may use the state of the job that it continues
+// from. Whether the submission replaces an existing job is known only when the log applies the submission (see NoTakeOver).
 func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	r := request.(*holdfastv1.SubmitRequest)
 	name := r.GetSpec().GetName()
@@ -159,7 +159,7 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 }
 
 // RequireRestore refuses the RPC unless the caller may start the job named `job` with the state of the job named `from`. Set
-// `takes` if `from` loses its files or its sinks as a result.
+// `takes` if the new job takes over the files or the sinks of `from`.
 func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfastv1.Error {
 	if e := Require(ctx, ReadState, from); e != nil || !takes || from == job {
 		return e

@@ -32,8 +32,8 @@ type OIDC struct {
 	Client *http.Client
 }
 
-// OIDCPrefix is prepended to the names of the issuer's users and groups, so that none of them can pass for the holder of a
-// certificate.
+// OIDCPrefix is prepended to the names of the issuer's users and groups, so that no such name can be mistaken for that of the
+// holder of a certificate.
 const OIDCPrefix = "oidc:"
 
 const (
@@ -52,14 +52,14 @@ const (
 var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA}
 
 // issuer verifies the tokens of an OIDC provider. It does not contact the provider until a token arrives, so that a node can start
-// while the provider is down. It avoids the library's key set, which queries the provider after every bad signature, keeps
-// withdrawn keys, and cannot distinguish an outage from a forgery.
+// while the provider is down. It caches the provider's keys itself, because the OIDC library's key set queries the provider after
+// every bad signature, keeps withdrawn keys, and cannot distinguish an outage from a forgery.
 type issuer struct {
 	cfg    config.OIDC
 	client *http.Client
 	keys   atomic.Pointer[oidc.StaticKeySet]
 
-	// `turn` guards the remaining fields. The goroutine that fetches the keys holds it.
+	// `turn` guards the remaining fields. A goroutine holds `turn` while fetching the provider's keys.
 	turn    chan struct{}
 	tried   time.Time
 	problem error
@@ -257,8 +257,8 @@ func (i *issuer) missingGroups(claims map[string]any) string {
 	}
 }
 
-// claim returns the claim with this name, or else a nested claim, as in realm_access.roles. The outer name may contain dots itself,
-// as in kubernetes.io.namespace.
+// claim returns the claim with the given name. If there is none, claim treats the name as the path of a nested claim, as in
+// realm_access.roles. The name of the outer claim may itself contain dots, as in kubernetes.io.namespace.
 func claim(claims map[string]any, name string) any {
 	if v, ok := claims[name]; ok {
 		return v

@@ -58,7 +58,7 @@ func (s *service) GetRules(ctx context.Context, _ *holdfastv1.GetRulesRequest) (
 	return &holdfastv1.GetRulesResponse{Rules: r, NodeGrants: s.g.administrators}, nil
 }
 
-// `committed` returns the newest rules, provided that they make the caller an administrator.
+// `committed` returns the newest rules, provided that those rules make the caller an administrator.
 func (s *service) committed(ctx context.Context) (*holdfastv1.Rules, *holdfastv1.Error) {
 	if e := s.g.catchUp(ctx); e != nil {
 		return nil, e
@@ -107,7 +107,7 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 	return &holdfastv1.SetRulesResponse{Rules: set, Warnings: s.secretsInUse(set)}, nil
 }
 
-// checkVersion refuses rules while some node might be too old to understand them, because that node would let everybody in.
+// checkVersion refuses rules while some node might be too old to understand the rules, because that node would let everybody in.
 func (s *service) checkVersion(ctx context.Context, r *holdfastv1.Rules) *holdfastv1.Error {
 	needed := feature.AccessRules
 	if len(r.Places) > 0 {

@@ -18,8 +18,8 @@ import (
 // by this long.
 const reviewEvery = 500 * time.Millisecond
 
-// stream is a stream that is authorized by its first message, and again whenever rules or tokens change. Later messages cost one
-// atomic load.
+// stream wraps a server stream. The stream is authorized when its first message arrives, and again whenever rules or tokens change.
+// Checking each later message costs only one atomic load.
 type stream struct {
 	grpc.ServerStream
 	caller *caller

@@ -10,8 +10,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Attach implements holdfastv1.JobService. It changes nothing, because a program attaches by opening streams. A new version of the
-// job takes over only once all its programs have opened streams, so an attached program serves both the old and the new generation.
+// Attach implements holdfastv1.JobService. The call changes nothing, because a program attaches by opening streams. An attached
+// program serves both the old and the new generation of a job, because a new version takes over only once all of that version's
+// programs have opened streams.
 func (j *jobService) Attach(_ context.Context, r *holdfastv1.AttachRequest) (*holdfastv1.AttachResponse, error) {
 	if len(r.Operators) == 0 || len(r.Operators) > coordinator.MaxOperators {
 		return nil, failure.InvalidRequest("operators", fmt.Sprintf("a program must attach to between 1 and %d operators of a job, got %d", coordinator.MaxOperators, len(r.Operators)))

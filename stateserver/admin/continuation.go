@@ -18,9 +18,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// `continued` returns the restore point for a job that continues another job of this cluster. It finds the other job by name, and
-// checks that the other job's states fit spec. All other details of the restore point are already in the log. The result `was`
-// lists the other job's operators.
+// `continued` returns the restore point for a job that continues another job of this cluster. `continued` finds the other job by
+// name, and checks that the other job's states fit spec. All other details of the restore point are already in the log. The result
+// `was` lists the other job's operators.
 func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if e := s.catchUp(ctx); e != nil {
 		return nil, nil, e
@@ -49,7 +49,8 @@ func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.Jo
 	}}, has[0].Spec.Operators, nil
 }
 
-// withKeyTypes returns a job's specification with the observed key types filled in where it declares none.
+// withKeyTypes returns a job's specification. Wherever the specification declares no key type, the result has the observed key
+// type.
 func (s *Services) withKeyTypes(d *holdfastv1.JobDescription) *holdfastv1.JobSpec {
 	spec := proto.CloneOf(d.GetSpec())
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -110,8 +111,9 @@ func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	return notes
 }
 
-// doubledOutput returns a warning for each sink to which a new job, starting without state, would append although the sink already
-// holds earlier output. `before` is the specification of the previous job with the same name, or nil.
+// doubledOutput warns about duplicate output from a new job that starts without state. It returns a warning for each sink that the
+// job would append to and that already holds earlier output. `before` is the specification of the previous job with the same name,
+// or nil.
 func (s *Services) doubledOutput(ctx context.Context, jobID string, spec, before *holdfastv1.JobSpec) (warnings []string) {
 	empty := false
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { empty = view.StartsEmpty(jobID) })

@@ -56,7 +56,7 @@ func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec
 	return nil
 }
 
-// inheritKeyGroups gives a job the key groups of the snapshot that it starts from.
+// inheritKeyGroups copies the key groups of a snapshot to the job that starts from that snapshot.
 func (s *Services) inheritKeyGroups(spec, submitted *holdfastv1.JobSpec, from *snapshots.Reader) {
 	if feature.AutoBackend.EnabledAt(s.node.ClusterVersion()) {
 		jobspec.InheritKeyGroups(spec, submitted, from.HashedOperators())

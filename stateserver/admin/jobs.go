@@ -189,8 +189,8 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	return out, nil
 }
 
-// settleSpec fills in the settings that a submission inherits from the previous job with the same name, and also returns that job's
-// specification. `was` holds the operators of the snapshot that the submission names, if any.
+// settleSpec fills in the settings that a submission inherits from the previous job with the same name, and also returns the
+// previous job's specification. `was` holds the operators of the snapshot that the submission names, if any.
 func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	if r.DefaultIncremental && spec.Checkpoint != nil {
 		spec.Checkpoint.Incremental = incrementalByDefault(view, spec, r)
@@ -242,9 +242,9 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 	return warnings
 }
 
-// settlePartitioners makes sinks keep their previous partitioners. It takes them from the running job with the same name, or else
-// from the snapshot's operators, or else from the previous job with that name. It sets nothing while the cluster may include older
-// nodes, because they would choose differently for the same submission.
+// settlePartitioners makes sinks keep their previous partitioners. It takes the partitioners from the running job with the same
+// name, or else from the snapshot's operators, or else from the previous job with that name. It sets nothing while the cluster may
+// include older nodes, because such nodes would choose other partitioners for the same submission.
 func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
 	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil
@@ -346,7 +346,7 @@ func (j *jobService) Resume(ctx context.Context, r *holdfastv1.ResumeRequest) (*
 }
 
 // requestID returns the id of a request, generating one if `given` is empty. The id ensures that the request is applied only once,
-// even if this node resends it.
+// even if this node resends the request.
 func requestID(given string) (string, error) {
 	if len(given) > link.MaxIDBytes {
 		return "", failure.InvalidRequest("request_id", fmt.Sprintf("the request id has %d characters, at most %d are allowed", len(given), link.MaxIDBytes))

@@ -140,8 +140,8 @@ func (c *clusterService) RemoveNode(ctx context.Context, r *holdfastv1.RemoveNod
 	return out, nil
 }
 
-// atRisk refuses a removal that would leave no majority. Unless forced, it also refuses to remove a healthy node if the cluster
-// could then not survive the loss of another node.
+// atRisk returns an error if removing a member would leave the cluster without a majority. Unless `force` is set, atRisk also
+// refuses to remove a healthy node if the cluster could then not survive the loss of another node.
 func atRisk(m raftstore.Member, left raftstore.Quorum, answers, force bool) *holdfastv1.Error {
 	why := ""
 	switch {

@@ -46,8 +46,8 @@ func readOperatorState(ctx context.Context, s *snapshots.Reader, d *holdfastv1.O
 	return nil
 }
 
-// operatorEntries implements [backend.Entries] over one operator state of all subtasks. The key group is the subtask's index. The
-// key of a list element is its index, big endian, so that entries are in key order.
+// operatorEntries implements [backend.Entries] over one operator state of all subtasks. An entry's key group is the index of its
+// subtask. The key of a list element is the element's index in the list, big endian, so that entries are in key order.
 type operatorEntries struct {
 	contents [][]byte // by subtask
 	isMap    bool

@@ -124,8 +124,8 @@ func units(sinks []*holdfastv1.SinkSnapshot) (n int) {
 	return n
 }
 
-// dispose deletes a savepoint and returns the number of its files. It can also delete a checkpoint, once its job has ended and
-// nobody needs it.
+// dispose deletes a savepoint and returns the number of files that the savepoint had. dispose can also delete a checkpoint, once
+// the checkpoint's job has ended and nobody needs the checkpoint.
 func (s *Services) dispose(ctx context.Context, path string) (uint32, *holdfastv1.Error) {
 	path = strings.TrimSuffix(path, "/"+storage.MetadataName)
 	what := "the savepoint " + path + " cannot be deleted"

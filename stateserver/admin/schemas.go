@@ -24,7 +24,7 @@ import (
 const registryTimeout = 3 * time.Second
 
 // pinSchemas writes schema ids into the specifications of the Kafka sinks whose rows the nodes encode. A process of the running
-// release gets the ids that the job already has, so it joins the job even if the registry has newer schemas by now.
+// release gets the ids that the job already has, so the process joins the job even if the registry has newer schemas by now.
 func (j *jobService) pinSchemas(ctx context.Context, spec *holdfastv1.JobSpec, release string) error {
 	unpinned := slices.DeleteFunc(slices.Clone(spec.Operators), func(o *holdfastv1.Operator) bool {
 		p := o.Sink.GetProperties()

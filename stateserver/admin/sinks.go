@@ -137,8 +137,8 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, versi
 	return k, nil
 }
 
-// admitSink validates a sink that comes from a redirection or a snapshot, and checks that the named job may use its secrets and
-// locations.
+// admitSink validates a sink that comes from a redirection or a snapshot, and checks that the named job may use the sink's secrets
+// and locations.
 func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	if _, err := s.cfg.Connectors.CheckSink(k); err != nil {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "properties")
@@ -146,7 +146,7 @@ func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.Sink
 	return access.RequireSink(ctx, job, k)
 }
 
-// admitSnapshotSinks checks the sinks that a job takes over from a snapshot. Plain Kafka sinks need no grant in that case.
+// admitSnapshotSinks checks the sinks that a job takes over from a snapshot. A plain Kafka sink that is taken over needs no grant.
 func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfastv1.CheckpointMetadata) *holdfastv1.Error {
 	if v := s.node.ClusterVersion(); metadata.HasGatheredOrPacked(m) && !feature.Packs.EnabledAt(v) {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, fmt.Sprintf("its sinks need cluster version %d, but the cluster is at version %d", feature.Packs, v))
@@ -167,7 +167,8 @@ func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfa
 }
 
 // checkSinks has the connectors validate the sinks of a submission. For a new job, the connectors also probe their targets (rule
-// K9). They skip the probe for a process that joins a running job, which must be able to start even if a target is broken.
+// K9). The probe is skipped when a process joins a running job, because the process must be able to start even if a target is
+// broken.
 func (s *Services) checkSinks(ctx context.Context, spec *holdfastv1.JobSpec) *holdfastv1.Error {
 	for _, o := range spec.Operators {
 		if !connector.Published(o.Sink) {

@@ -38,7 +38,7 @@ func (t *stateService) DescribeSnapshot(ctx context.Context, r *holdfastv1.Descr
 	return &holdfastv1.DescribeSnapshotResponse{Snapshot: d}, nil
 }
 
-// open opens the named snapshot. The caller needs the given role for the job that wrote it.
+// open opens the named snapshot. The caller needs the given role for the job that wrote the snapshot.
 func (t *stateService) open(ctx context.Context, path string, role access.Role) (*snapshots.Reader, error) {
 	path = strings.TrimSuffix(path, "/"+storage.MetadataName)
 	url, e := jobspec.Directory(path)
@@ -203,8 +203,8 @@ func (t *stateService) VerifySnapshot(r *holdfastv1.VerifySnapshotRequest, out g
 	}}})
 }
 
-// `subsumed` returns an error if m describes a checkpoint of this cluster that newer checkpoints have replaced, so that its files
-// are expected to be missing. It returns nil if the files should exist, or if that is unknown.
+// `subsumed` returns an error if m describes a checkpoint of this cluster that newer checkpoints have replaced, so that the
+// checkpoint's files are expected to be missing. It returns nil if the files should exist, or if that is unknown.
 func (t *stateService) subsumed(ctx context.Context, m *holdfastv1.CheckpointMetadata) (e *holdfastv1.Error) {
 	if m.Kind != holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {
 		return nil

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// withTraits returns a copy of a submitted specification with the traits that this node's connectors report. It discards any traits
-// that the client sent. If the cluster version predates traits, the copy has no traits, and the job may use only the connectors
-// that nodes recognize by name.
+// withTraits returns a copy of a submitted specification with the traits that this node's connectors report. withTraits discards
+// any traits that the client sent. If the cluster version predates traits, the copy has no traits, and the job may use only the
+// connectors that nodes recognize by name.
 func (s *Services) withTraits(submitted *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	spec := proto.CloneOf(submitted)
 	for _, o := range spec.GetOperators() {
@@ -31,7 +31,7 @@ func (s *Services) withTraits(submitted *holdfastv1.JobSpec, version uint32) (*h
 	return spec, nil
 }
 
-// checkWithoutTraits refuses an operator whose connector has traits that its name does not imply.
+// checkWithoutTraits refuses an operator whose connector has traits that the connector's name does not imply.
 func checkWithoutTraits(o *holdfastv1.Operator, version uint32) error {
 	var name string
 	switch {

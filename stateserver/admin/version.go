@@ -13,9 +13,9 @@ import (
 // raised.
 const versionPatience = 3 * time.Second
 
-// SettledVersion returns the cluster version, after waiting for this node to catch up and for any imminent raise of the version. A
-// node that has just started may not know the version yet, and a new cluster starts at the lowest one. Either could cause a valid
-// job to be refused permanently.
+// SettledVersion returns the cluster version. It first waits for this node to catch up and for any imminent raise of the version,
+// because a version that is too low could cause a valid job to be refused permanently. A node that has just started may not know
+// the version yet, and a new cluster starts at the lowest version.
 func (s *Services) SettledVersion(ctx context.Context) (uint32, *holdfastv1.Error) {
 	if v := s.node.ClusterVersion(); v == coordinator.MaxVersion {
 		return v, nil

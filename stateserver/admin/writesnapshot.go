@@ -52,7 +52,7 @@ func (t *stateService) WriteSnapshot(in grpc.ClientStreamingServer[holdfastv1.Wr
 	return in.SendAndClose(&holdfastv1.WriteSnapshotResponse{Path: url})
 }
 
-// beginDraft opens the draft of a savepoint and its base. The returned function releases them.
+// beginDraft opens the draft of a savepoint, and the snapshot that the draft is based on. The returned function releases both.
 func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapshot) (d *snapshots.Draft, done func(), err error) {
 	url, e := jobspec.Directory(b.Directory)
 	if e == nil {

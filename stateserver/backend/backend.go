@@ -36,9 +36,9 @@ type Factory func(Env) (Backend, error)
 type Backend interface {
 	// Open makes the empty working state of one attempt of a subtask.
 	Open(ctx context.Context, spec Spec) (State, error)
-	// ReadSnapshot reads a snapshot that this backend wrote in any process, without a State. Exports and tools use it. It keeps a
-	// bounded number of entries in memory whatever the snapshot's size, and uses the disk only in a directory of its own. It
-	// returns ErrDamaged or an error from `files`.
+	// ReadSnapshot reads the entries of a snapshot without creating a State. The snapshot may have been written by this backend in
+	// any process. Exports and tools use this method. It keeps a bounded number of entries in memory whatever the snapshot's size,
+	// and uses the disk only in a directory of its own. It returns ErrDamaged or an error from `files`.
 	ReadSnapshot(ctx context.Context, spec Spec, files Files, handles []*holdfastv1.StateHandle) (Entries, error)
 	// Close shuts the backend down. Every State has been closed by then.
 	Close() error
@@ -71,19 +71,20 @@ type Spec struct {
 // Bytes may be called from any goroutine. Meanwhile another goroutine may use the snapshot that Cut returned.
 type State interface {
 	// Apply applies the sections in order, as one change: on an error nothing has happened. Apply does not retain its input. It may
-	// return the errors of keyed.Store.Apply. Any other error means that the state is lost, and its owner closes it. nowMs is the
-	// time by which entries with a TTL expire.
+	// return the errors of keyed.Store.Apply. Any other error means that the state is lost, and the owner then closes the State.
+	// nowMs is the time by which entries with a TTL expire.
 	Apply(sections []keyedstate.Section, nowMs int64) error
 	// Get is like keyed.Store.Get on this state.
 	Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error
 	// Scan is like keyed.Store.Scan on this state. It returns a page of one named state, ordered by key group and key.
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
-	// Bytes returns the size of the keys and values of a named state, and its number of entries. A backend may estimate them; the
-	// suite in backendtest allows an error of 25 %.
+	// Bytes returns the size of the keys and values of a named state, and the number of entries in that state. A backend may
+	// estimate both numbers; the suite in backendtest allows an error of 25 %.
 	Bytes(stateID uint32) (bytes, entries int64, err error)
-	// Cut returns a snapshot of the current state, which later changes do not affect. Its duration may depend only on what changed
-	// since the last cut, and should be under a millisecond. At most one snapshot is open, until Release. The parameter `checkpoint`
-	// is the checkpoint's id, or 0 for the final state of a finished subtask. There may be several cuts for the same checkpoint.
+	// Cut returns a snapshot of the current state. Later changes do not affect the snapshot. The time that Cut takes may depend
+	// only on what changed since the last cut, and should be under a millisecond. A snapshot stays open until Release, and at most
+	// one is open at a time. The parameter `checkpoint` is the checkpoint's id, or 0 for the final state of a finished subtask.
+	// There may be several cuts for the same checkpoint.
 	Cut(checkpoint uint64) (Snapshot, error)
 	// Load adds entries to a state that so far has only been filled by Load. It skips entries outside the state's key groups. The
 	// entries arrive in the order of Entries.
@@ -93,11 +94,11 @@ type State interface {
 	// from `files`.
 	Restore(ctx context.Context, files Files, handles []*holdfastv1.StateHandle) error
 	// Close releases all of the state's memory and files. A backend may keep files of its newest checkpoints for Restore;
-	// Backend.Close removes those.
+	// Backend.Close removes those files.
 	Close() error
 }
 
-// InMemory is a State that takes memory of its own, beyond Env.CacheBytes. The node charges it to the job.
+// InMemory is a State that takes memory of its own, beyond Env.CacheBytes. The node charges that memory to the job.
 type InMemory interface {
 	// OnResize is called once, before any other method. From then on, the state calls `resized` with its size in bytes whenever
 	// that size has changed. An error from `resized` aborts Restore and Load. Apply ignores such an error, since the owner will not
@@ -107,11 +108,11 @@ type InMemory interface {
 
 // Snapshot is the content of a state at the moment of a checkpoint's cut.
 type Snapshot interface {
-	// Write writes the snapshot, and returns its parts in the order in which Restore needs them. After an error it may be called
-	// again until Release, and writes the same snapshot even if the state has changed; files committed by a failed call are
-	// orphans. The parameter `base` is the newest completed checkpoint that this State wrote or was restored from, or nil. With a
-	// base, Write need write only the changes, and may reuse the base's parts. The flag `incremental` is the job's setting; if it is
-	// false, a backend writes everything.
+	// Write writes the snapshot, and returns its parts in the order in which Restore needs them. `base` is the newest completed
+	// checkpoint that this State wrote or was restored from, or nil. With a base, Write need write only the changes, and may reuse
+	// the base's parts. `incremental` is the job's setting; if it is false, a backend writes everything. After an error, Write may
+	// be called again until Release, and writes the same snapshot even if the state has changed. Files that a failed call committed
+	// are orphans.
 	Write(ctx context.Context, files Files, base *Base, incremental bool) ([]*holdfastv1.StateHandle, error)
 	// Release frees the snapshot, whether or not it was written.
 	Release()
@@ -142,7 +143,7 @@ type Files interface {
 	Open(ctx context.Context, h *holdfastv1.StateHandle) (io.ReadCloser, error)
 }
 
-// Writer writes one file. Either Commit or Abort ends it.
+// Writer writes one file. Either Commit or Abort finishes the writing.
 type Writer interface {
 	io.Writer
 	// Commit makes the file durable and visible. Small content may be inline in the handle, which then has no File and no Sha256.

@@ -9,14 +9,14 @@ import (
 
 // The interfaces in this file are optional. They keep costs independent of the size of a state; see LARGE-STATE.md.
 
-// SourcedFiles is a Files that can be read by range, and perhaps from other nodes. It stays usable after the call that received it
-// has returned.
+// SourcedFiles is a Files that can be read by range, and perhaps from other nodes. A method that receives a SourcedFiles may keep
+// it and use it after returning.
 type SourcedFiles interface {
 	Files
 	Sources() filestore.Sources
 }
 
-// Viewer is a Backend that can look keys up in a snapshot without reading all of it.
+// Viewer is a Backend that can look keys up in a snapshot without reading the whole snapshot.
 type Viewer interface {
 	// View opens a snapshot as a State that supports only Get, Scan and Close. ctx bounds the opening, and spec.Lifetime the reads.
 	// A read does not wait for an unreachable storage. Instead the read fails, and so does every later read.

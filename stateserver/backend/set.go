@@ -21,8 +21,9 @@ type Set struct {
 	closed bool
 }
 
-// NewSet creates the set of a node. Each backend gets its own directory in env.Dir, and the rest of env unchanged. NewSet removes these
-// directories, because files left by an earlier process are of no use. It leaves anything else in env.Dir alone.
+// NewSet creates a node's set of backends. Each backend receives a copy of env whose Dir is the backend's own subdirectory of
+// env.Dir. NewSet removes these subdirectories, because files left by an earlier process are of no use. It leaves anything else in
+// env.Dir alone.
 func NewSet(registry *Registry, env Env) (*Set, error) {
 	if env.Option == nil {
 		env.Option = func(string) string { return "" }

@@ -25,7 +25,7 @@ const (
 	maxManifestBytes = 16 << 20
 )
 
-// `backup` represents the directory of one backup. Its exported fields form its manifest.
+// `backup` represents the directory of one backup. The exported fields form the backup's manifest.
 type backup struct {
 	name     string
 	began    time.Time
@@ -135,7 +135,7 @@ func (d directory) remove(ctx context.Context, b *backup) error {
 	return d.removeFiles(ctx, b.name)
 }
 
-// removeFiles deletes the files of a backup, but leaves any other files in its directory.
+// removeFiles deletes the files of a backup, but leaves any other files in the backup's directory.
 func (d directory) removeFiles(ctx context.Context, name string) error {
 	_, _, err := storage.DeleteOwn(ctx, storage.Sub(d, name), "", isBackupFile)
 	return err

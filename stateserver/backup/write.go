@@ -21,7 +21,7 @@ import (
 // savepointsAtOnce limits the concurrent savepoints, so that the exporter has capacity left for checkpoints.
 const savepointsAtOnce = 4
 
-// write writes one backup. If one job's savepoint fails, the other jobs still get theirs.
+// write writes one backup. If one job's savepoint fails, the savepoints of the other jobs are still written.
 func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b *backup, err error) {
 	b = &backup{name: began.UTC().Format(nameLayout), began: began, complete: true, Savepoints: []savepoint{}}
 	if b.Bytes, err = s.writeSnapshot(ctx, dir, b.name+"/"+snapshotFile); err != nil {
@@ -54,8 +54,8 @@ func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b
 	})
 }
 
-// writeSnapshot copies the replicated state, and verifies its checksums on the way, so that a damaged backup never replaces a good
-// one.
+// writeSnapshot copies the replicated state, and verifies the checksums while copying, so that a damaged backup never replaces a
+// good one.
 func (s *Schedule) writeSnapshot(ctx context.Context, dir directory, name string) (size int64, err error) {
 	err = dir.put(ctx, name, func(w io.Writer) error {
 		var file io.ReadCloser
@@ -148,7 +148,7 @@ func (s *Schedule) needed(sp savepoint) (yes bool) {
 }
 
 // `unwanted` returns the older backups that are incomplete or exceed the retention count. The list must be sorted newest first. A
-// job's last savepoint is kept as long as newer backups fail to get one.
+// job's last savepoint is kept as long as newer backups fail to get a savepoint of that job.
 func unwanted(newest *backup, others []*backup, retained int) (out []*backup) {
 	lacking := map[string]bool{}
 	for _, sp := range newest.Savepoints {

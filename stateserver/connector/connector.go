@@ -1,5 +1,5 @@
-// Package connector defines the sources and sinks that nodes run for jobs. Each kind has a package below this one, and the daemon lists them
-// in a [Table]. DESIGN.md has the rules.
+// Package connector defines the sources and sinks that nodes run for jobs. Each kind has a package below this one, and the daemon
+// lists the connectors in a [Table]. DESIGN.md has the rules.
 package connector
 
 import (
@@ -26,7 +26,7 @@ type Spec struct {
 
 // Place is a database, a registry or a set of files. If the cluster has rules, a job needs a grant for each place.
 type Place struct {
-	// URL is built from the parsed address, without a user or a query. That URL ends with a slash if it names a directory.
+	// URL is built from the parsed address, without a user or a query. The URL of a directory ends with a slash.
 	URL   string
 	Write bool
 }
@@ -40,7 +40,8 @@ type Needs struct {
 
 // Kind is the common part of sources and sinks.
 type Kind interface {
-	// Settings returns pointers to the tagged structs that describe the properties. The reference page is generated from them.
+	// Settings returns pointers to the tagged structs that describe the properties. The reference page is generated from these
+	// structs.
 	Settings() []any
 	// Check validates a specification without any I/O, and returns the locations that the specification uses.
 	Check(Spec, *Env) ([]Place, error)
@@ -59,8 +60,8 @@ type Source interface {
 // Sink is a kind of exactly-once sink.
 type Sink interface {
 	Kind
-	// Traits is like [Source.Traits]. Every sink except Kafka's sets Gathered, which means that all its subtasks share one target
-	// and one sink id.
+	// Traits is like [Source.Traits]. Every sink except Kafka's sets Gathered, which means that all of the sink's subtasks share
+	// one target and one sink id.
 	Traits(Spec) *holdfastv1.SinkTraits
 	// Open returns the target of one sink id. The target need not be connected yet.
 	Open(context.Context, Assignment, Spec, *Env) (publish.Target, error)
@@ -75,14 +76,14 @@ type Direct interface {
 // DirectOptions describe the job that opens a [Direct] sink.
 type DirectOptions struct {
 	Guarantee sink.DeliveryGuarantee
-	// MayUse returns an error unless the job may use the places and the secrets of the sink. The sink calls it before any I/O.
+	// MayUse returns an error unless the job may use the places and the secrets of the sink. The sink calls MayUse before any I/O.
 	MayUse func([]Place) error
-	// Stop ends the job's program. The sink calls it after an error that is not the fault of a single record.
+	// Stop ends the job's program. The sink calls Stop after an error that is not the fault of a single record.
 	Stop func(error)
 	Log  *slog.Logger
 }
 
-// Encode replaces the rows in a record's key and value with their encoding. It may be called concurrently.
+// Encode replaces the rows in a record's key and value with the encoded rows. It may be called concurrently.
 type Encode func(*sink.Record) error
 
 // Prober is a sink that probes its target when a job is submitted (rule K9).

@@ -18,7 +18,8 @@ import (
 // Env provides a connector's only access to the node's secrets, sockets and files.
 type Env struct {
 	Secrets Secrets
-	// Roots lists the directories in connector.allowed-roots, and Storages provides the storage for their URL schemes.
+	// Roots lists the directories in connector.allowed-roots, and Storages provides the storage for the URL schemes of those
+	// directories.
 	Roots    storage.Roots
 	Storages *storage.Registry
 	// TempDir is a local directory for buffers.
@@ -74,7 +75,7 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// CheckDirectory validates the URL of a directory without any I/O, and returns its normal form.
+// CheckDirectory validates the URL of a directory without any I/O, and returns the URL's normal form.
 func (e *Env) CheckDirectory(url string) (storage.Location, error) {
 	_, dir, err := e.locate(url)
 	return dir, err

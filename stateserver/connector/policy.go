@@ -13,7 +13,8 @@ import (
 // policyPrefix is the common prefix of the keys of [PolicySettings].
 const policyPrefix = "rejected-rows."
 
-// PolicySettings are properties of every exactly-once sink. They apply if the job skips failed records or keeps them as dead letters.
+// PolicySettings are properties of every exactly-once sink. These properties apply if the job skips failed records or keeps failed
+// records as dead letters.
 type PolicySettings struct {
 	InARow int    `key:"rejected-rows.tolerable-in-a-row" default:"100" min:"0" max:"10000" doc:"Rows that the target may reject in a row before the sink stops. 0: any number."`
 	Share  string `key:"rejected-rows.tolerable-share" default:"0.01" doc:"Share of a minute's rows that the target may reject before the sink stops. It counts from 100 rejections on. 1: any share."`

@@ -7,8 +7,8 @@ func (e *Env) Registry() registry.Env {
 	return registry.Env{HTTP: e.HTTPClient(), Resolve: e.Secrets.Resolve}
 }
 
-// RegistryPlaces returns the locations that a format uses, given its registry's URL. The URL is empty if the format has no
-// registry.
+// RegistryPlaces returns the locations that a format uses, given the URL of the format's schema registry. The URL is empty if the
+// format has no registry.
 func RegistryPlaces(url string, registers bool) []Place {
 	if url == "" {
 		return nil

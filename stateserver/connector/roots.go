@@ -9,8 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// ParseRoots reads connector.allowed-roots. The parameter `private` lists the paths and URLs of the node's own files, which jobs must
-// not reach: a root may not be inside one of them, and may contain one only below a directory whose name begins with a dot.
+// ParseRoots reads connector.allowed-roots. The parameter `private` lists the paths and URLs of the node's own files, which jobs
+// must not reach. A root may not be inside a private path. A root may contain a private path only below a directory whose name
+// begins with a dot.
 func ParseRoots(urls, private []string) (storage.Roots, error) {
 	roots, err := storage.ParseDataRoots(urls)
 	if err != nil {

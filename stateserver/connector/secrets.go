@@ -21,7 +21,7 @@ const secretPrefix = "HOLDFAST_SECRET_"
 const maxSecretBytes = 64 << 10
 
 // Secrets resolves references to secrets in properties. A job's submitter chooses both the references and the servers that receive
-// their values, so only secrets that the node's owner has set aside for jobs are resolved.
+// the secrets' values, so only secrets that the node's owner has set aside for jobs are resolved.
 type Secrets struct {
 	Directory string // the directory of secret files, or "" if there is none
 }
@@ -114,7 +114,7 @@ func IsReference(value string) bool {
 	return value != "" && settings.SecretReference.FindString(value) == value
 }
 
-// Fingerprint returns a hash that distinguishes sets of properties without retaining their secrets.
+// Fingerprint returns a hash that distinguishes sets of properties without retaining the secrets in those properties.
 func Fingerprint(props map[string]string) string {
 	h := sha256.New()
 	for _, k := range slices.Sorted(maps.Keys(props)) {

@@ -68,7 +68,7 @@ func find[K Kind](kinds map[string]K, name string) (K, error) {
 	return k, nil
 }
 
-// CheckSource validates a source, and returns the locations that it uses.
+// CheckSource validates a source, and returns the locations that the source uses.
 func (t *Table) CheckSource(spec Spec) ([]Place, error) {
 	k, err := find(t.Sources, spec.Connector)
 	if err != nil {
@@ -77,12 +77,12 @@ func (t *Table) CheckSource(spec Spec) ([]Place, error) {
 	return k.Check(spec, t.Env)
 }
 
-// sinkSpec returns the part of a sink's specification that concerns its connector.
+// sinkSpec returns the part of a sink's specification that concerns the sink's connector.
 func sinkSpec(k *holdfastv1.SinkSpec) Spec {
 	return Spec{Connector: k.GetConnector(), Topics: k.GetTopics(), Properties: WithoutPolicy(k.GetProperties())}
 }
 
-// CheckSink validates an exactly-once sink, and returns the locations that it uses.
+// CheckSink validates an exactly-once sink, and returns the locations that the sink uses.
 func (t *Table) CheckSink(spec *holdfastv1.SinkSpec) ([]Place, error) {
 	k, err := find(t.Sinks, spec.GetConnector())
 	if err != nil {
@@ -116,7 +116,8 @@ func Published(spec *holdfastv1.SinkSpec) bool {
 	return spec.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 }
 
-// Probe asks the target of a valid sink whether it can accept the output. It returns nil if the target does not answer in time.
+// Probe asks the target of a valid sink whether the target can accept the output. It returns nil if the target does not answer in
+// time.
 func (t *Table) Probe(ctx context.Context, spec *holdfastv1.SinkSpec) error {
 	p, ok := t.Sinks[spec.GetConnector()].(Prober)
 	if !ok {

@@ -6,11 +6,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// KeyProperty names the key columns of a sink that upserts. Clients shape the job's graph by this property before the job has any traits, so
-// no connector may give it another meaning.
+// KeyProperty names the key columns of a sink that upserts. Clients shape the job's graph by this property before the job has any
+// traits, so no connector may give the property another meaning.
 const KeyProperty = "key"
 
-// SourceTraits returns the traits of a source, or nil if the table does not have its connector.
+// SourceTraits returns the traits of a source, or nil if the table does not have the source's connector.
 func (t *Table) SourceTraits(spec Spec) *holdfastv1.SourceTraits {
 	k := t.Sources[spec.Connector]
 	if k == nil {

@@ -23,7 +23,8 @@ const (
 	receiptLife = time.Minute
 )
 
-// action is something that a user does to a job. Its button leads to a confirmation page, and only the confirmation performs it.
+// action is something that a user does to a job. Its button leads to a confirmation page, and only the confirmation performs the
+// action.
 type action struct {
 	name, button string
 	tone         tone
@@ -56,8 +57,8 @@ func actionPage(j *job, p *page) error {
 	return j.confirmation(p, rand.Text())
 }
 
-// `confirmation` renders the confirmation page. Its form includes the request id, so that repeated submissions act only once. It
-// also includes the job id, so that the action cannot affect a generation that the user has not seen.
+// `confirmation` renders the confirmation page. The page's form includes the request id, so that repeated submissions act only
+// once. The form also includes the job id, so that the action cannot affect a generation that the user has not seen.
 func (j *job) confirmation(p *page, request string) error {
 	p.Live, p.Job.Actions, p.Tabs = false, nil, nil
 	a := actionNamed(j.r.PathValue("action"))

@@ -38,7 +38,7 @@ var assets = sync.OnceValue(func() map[string]asset {
 	return all
 })
 
-// assetPath returns the URL of an asset. The URL changes with the content, so that browsers may cache it.
+// assetPath returns the URL of an asset. The URL changes with the content, so that browsers may cache the asset.
 func assetPath(name string) string { return "/assets/" + name + "?v=" + assets()[name].version }
 
 func serveAsset(w http.ResponseWriter, r *http.Request) {

@@ -54,8 +54,8 @@ type point struct {
 	tone  tone
 }
 
-// scale gives the chart an axis from 0 to a round number above all points, and returns a function that maps a value onto it. Byte
-// values are rounded to powers of two.
+// scale gives the chart an axis from 0 to a round number above all points, and returns a function that maps a value onto that axis.
+// Byte values are rounded to powers of two.
 func (c *chart) scale(points []point, bytes bool, format func(float64) string) (y func(float64) int) {
 	most := 2.0
 	for _, p := range points {

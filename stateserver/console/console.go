@@ -1,5 +1,5 @@
-// Package console implements a node's web console. The node renders its pages from the responses of its public services. See
-// DESIGN.md.
+// Package console implements a node's web console. The node renders the console's pages from the responses of the node's public
+// services. See DESIGN.md.
 package console
 
 import (
@@ -18,7 +18,7 @@ import (
 
 // Guard identifies and authorizes callers. [access.Guard] implements it.
 type Guard interface {
-	// Identify authenticates the credentials c. The error has the code Unauthenticated if they are not valid.
+	// Identify authenticates the credentials c. The error has the code Unauthenticated if the credentials are not valid.
 	Identify(ctx context.Context, c access.Credentials) (access.Identity, error)
 	// Allows decides which buttons are shown. The services authorize the actions themselves.
 	Allows(id access.Identity, role access.Role, job string) bool

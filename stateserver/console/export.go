@@ -16,8 +16,8 @@ import (
 // exportEntries is how many entries of an export are in memory at a time.
 const exportEntries = 5000
 
-// exporter writes entries in one format. The flags `first` and `last` say whether it must write the beginning and the end of the
-// file.
+// exporter writes entries in one format. The flags `first` and `last` say whether the exporter must write the beginning and the end
+// of the file.
 type exporter struct {
 	contentType string
 	write       func(w io.Writer, entries []entry, first, last bool) error

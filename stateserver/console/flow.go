@@ -21,7 +21,7 @@ func loadOf(f jobview.Flow) *load {
 
 func waitShare(f jobview.Flow) int { return jobview.Percent(f.MostBackpressuredMs) }
 
-// `pressure` returns Flink's term for the level of back-pressure, and the tone in which to show it.
+// `pressure` returns Flink's term for the level of back-pressure, and the tone in which to show that term.
 func pressure(f jobview.Flow) (string, tone) {
 	switch {
 	case waitShare(f) > highPressure:

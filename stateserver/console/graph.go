@@ -13,7 +13,7 @@ import (
 // Sizes in the job graph, in pixels.
 const (
 	boxWidth = 188
-	// boxBase is the height of a box without its operators, each of which takes a line.
+	// boxBase is the height of a box without any operators. Each operator adds one line of lineHeight.
 	boxBase, lineHeight = 84, 17
 	// laneWidth is the space reserved for an edge in each layer that the edge passes through.
 	laneWidth = 16
@@ -61,7 +61,7 @@ type arrow struct {
 	Labels                    []label
 }
 
-// `place` is the position of a chain in its layer, or of an edge that passes through the layer.
+// `place` is the position, within a layer, of a chain or of an edge that passes through the layer.
 type place struct {
 	chain  *jobview.Chain
 	before []*place
@@ -70,13 +70,14 @@ type place struct {
 	along, across, length, breadth int
 }
 
-// route lists the places that an edge connects, including those that it passes through.
+// route lists the places that an edge connects, including the places that the edge passes through.
 type route struct {
 	edge   *jobview.Edge
 	places []*place
 }
 
-// layOut puts each chain into the layer after its inputs, and a source into the layer before its first reader.
+// layOut assigns chains to layers. A chain goes into the layer that follows the layers of its inputs. A source goes into the layer
+// just before the first chain that reads from it.
 func layOut(chains []*jobview.Chain) (layers [][]*place, routes []route) {
 	depth, firstReader := map[*jobview.Chain]int{}, map[*jobview.Chain]int{}
 	for _, c := range chains {

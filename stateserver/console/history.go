@@ -41,7 +41,7 @@ func scaled[T integer](n *T, unit float64) *float64 {
 
 func share(percentage float64) string { return short(percentage) + " %" }
 
-// `history` returns the job's charts and timeline. It returns no error, because the rest of the page is useful without them.
+// `history` returns the job's charts and timeline. It returns no error, because the rest of the page is useful without the history.
 func (j *job) history() (charts, timeline block) {
 	h, err := ask(j.visit, j.jobs.ReadHistory, &holdfastv1.ReadHistoryRequest{Job: j.id()})
 	charts = block{Title: "The last hour", Charts: historyCharts(h), Note: "Vertical lines mark the events of the timeline."}
@@ -83,7 +83,7 @@ func historyCharts(h *holdfastv1.ReadHistoryResponse) (charts []*chart) {
 
 func eventBadge(e *holdfastv1.JobEvent) cell { return badge(word(e.GetKind(), "JOB_EVENT_KIND_")) }
 
-// `timeline` lists the newest events, or all of them if the URL asks for that.
+// `timeline` lists the newest events, or all events if the URL asks for that.
 func (j *job) timeline(events []*holdfastv1.JobEvent) block {
 	const newest = 10
 	b := newTable("Timeline", "No event is known.", "Time", "Event", "*What happened").card()

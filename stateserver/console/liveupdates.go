@@ -12,7 +12,7 @@ import (
 const (
 	eventStream = "text/event-stream"
 	// An open page is rendered again every leastPause. If rendering is slow, the pause grows to pauseFactor times the rendering
-	// time, up to mostPause, so that a large job costs its node no more than a small one.
+	// time, up to mostPause, so that a large job costs the node no more than a small job.
 	leastPause, mostPause = 2 * time.Second, 10 * time.Second
 	pauseFactor           = 200
 	// maxStreams limits the number of live pages that are open on one node.

@@ -13,7 +13,7 @@ import (
 const (
 	// recentLines is the number of log lines on a job's overview page.
 	recentLines = 5
-	// recentWait is the timeout for fetching those lines, so that a hung node cannot delay the overview.
+	// recentWait is the timeout for fetching the overview's log lines, so that a hung node cannot delay the overview.
 	recentWait = 500 * time.Millisecond
 )
 

@@ -19,7 +19,7 @@ const (
 	agentSilence = 15 * time.Second
 )
 
-// probes detects which voters are down by connecting to them, because the services do not report that.
+// probes detects which voters are down, because the services do not report that. It finds out by connecting to each voter.
 type probes struct {
 	mu      sync.Mutex
 	at      time.Time

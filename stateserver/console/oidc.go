@@ -22,8 +22,8 @@ import (
 const (
 	// callbackPath is where the issuer sends the browser back to.
 	callbackPath = "/sign-in/callback"
-	// google is the URL of Google's issuer, which needs special handling. Google refuses the scope offline_access. It gives a
-	// refresh token only for access_type=offline, and only when it has asked for consent.
+	// google is the URL of Google's issuer, which needs special handling. Google refuses the scope offline_access. Google issues a
+	// refresh token only for access_type=offline, and only after asking the user for consent.
 	google = "https://accounts.google.com"
 	// issuerWait bounds an exchange with the issuer.
 	issuerWait = 10 * time.Second

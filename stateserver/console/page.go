@@ -2,8 +2,8 @@ package console
 
 import "slices"
 
-// A page is data, and templates/ renders all pages alike. Every field is a plain string or number, so html/template escapes
-// all of it.
+// A page is data, and templates/ renders all pages alike. Every field is a plain string or number, so html/template escapes all of
+// the data.
 
 // maxRows is the maximum number of rows in a table.
 const maxRows = 500
@@ -87,7 +87,7 @@ type fact struct {
 
 type cell struct {
 	Text string
-	// Path turns the cell into a link, and Tone turns it into a badge.
+	// Path turns the cell into a link, and Tone turns the cell into a badge.
 	Path string
 	Tone tone
 	// Code is set if the text comes from a user, or is an id.

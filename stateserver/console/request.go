@@ -177,7 +177,7 @@ func (v *visit) failed(p *page, err error) *page {
 		n.Link = link{Text: "Sign in", Path: v.signInPath()}
 	}
 	var own *problem
-	// If the cluster cannot serve the page now, keep the page live, so that it loads automatically once the cluster recovers.
+	// If the cluster cannot serve the page now, keep the page live, so that the page loads automatically once the cluster recovers.
 	p.Live = v.r.Method == http.MethodGet && !errors.As(err, &own) && (p.Live || p.Job == nil) &&
 		(why.status == http.StatusServiceUnavailable || why.status == http.StatusNotFound)
 	p.status, p.Notices = why.status, append(p.Notices, n)

@@ -29,7 +29,7 @@ const (
 // of a host.
 type session struct {
 	began time.Time
-	// signOutURL is the issuer's URL for ending its own session, or nil if the issuer has none.
+	// signOutURL is the issuer's URL for ending the user's session with the issuer, or nil if the issuer has none.
 	signOutURL *url.URL
 
 	mu    sync.Mutex
@@ -139,7 +139,7 @@ func (v *visit) recognize() {
 		return
 	}
 	v.browser = rand.Text()
-	// A cross-site request arrives without the cookie, and must not replace it.
+	// A cross-site request arrives without the cookie, and must not replace the cookie.
 	if v.r.Method == http.MethodGet {
 		v.setCookie()
 	}

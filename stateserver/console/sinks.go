@@ -195,7 +195,8 @@ var redirectAction = &action{
 var discardAction = &action{
 	name: "discard", button: "Discard", tone: bad, tab: "/sinks", done: "The output was given up.",
 	question: ofSink(func(s *holdfastv1.SinkDescription) (string, string, *form) {
-		// Each option names its checkpoint, so that output which arrives while the user decides is not discarded.
+		// Each option names the checkpoint that it applies to, so that output which arrives while the user decides is not
+		// discarded.
 		options := []option{{Value: fmt.Sprint(s.GetNewest()), Text: fmt.Sprintf("all that waits up to checkpoint %d", s.GetNewest())}}
 		if about := s.GetProblem().GetMetadata(); about["record"] != "" {
 			options = append(options, option{Value: about["checkpoint"] + "/" + about["record"], Text: "only the record that its target rejects",

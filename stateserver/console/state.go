@@ -52,7 +52,8 @@ func (j *job) states() (all []state) {
 	return all
 }
 
-// `from` returns the origin that the URL names. Operator state can never be read live, because it is in the memory of its process.
+// `from` returns the origin that the URL names. Operator state can never be read live, because that state is in the memory of a
+// worker process.
 func (r *reader) from() string {
 	from := cmp.Or(r.query("directory"), r.query("from"), fromLive)
 	if from == fromLive && r.declared.OperatorState != nil {

@@ -47,7 +47,7 @@ func (j *job) droppedTile() fact {
 	return fact{"Dropped records", tile.noted(strings.Join(places, "; "))}
 }
 
-// noticeTable returns a table of the notices that the operators have reported about their results.
+// noticeTable returns a table of the notices that the operators have reported about the results that they produce.
 func (j *job) noticeTable() *table {
 	t := newTable("Notices", "", "Operator", "*Notice", "Records")
 	for _, v := range j.GetTotals() {

@@ -63,7 +63,7 @@ func entryOf(e values.Entry) entry {
 func (e entry) keyCell() cell   { return explained(shown(e.Key), e.decoded.KeyProblem) }
 func (e entry) valueCell() cell { return explained(shown(e.Value), e.decoded.ValueProblem) }
 
-// `explained` adds to a cell the reason why it shows raw bytes, if `problem` is not empty.
+// `explained` adds to a cell the reason why the cell shows raw bytes, if `problem` is not empty.
 func explained(c cell, problem string) cell {
 	if problem == "" {
 		return c
@@ -82,8 +82,8 @@ func fieldCell(v any) cell {
 	return shown(forPages(v))
 }
 
-// forPages converts a decoded value to a string, bool, number, json.RawMessage or hexBytes, or to a list of those or of mapEntry.
-// Rows are unchanged.
+// forPages converts a decoded value to a string, bool, number, json.RawMessage or hexBytes, or to a list of such values or of
+// mapEntry values. Rows are unchanged.
 func forPages(v any) any {
 	switch v := v.(type) {
 	case values.Hex:
@@ -122,7 +122,7 @@ func (s state) encode(key string) ([]byte, error) {
 	return s.EncodeKey(key)
 }
 
-// valueText formats a decoded value on one line. Strings within lists and maps are quoted, so that their ends are clear.
+// valueText formats a decoded value on one line. Strings within lists and maps are quoted, to show where each string ends.
 func valueText(v any) string {
 	inner := func(v any) string {
 		if s, ok := v.(string); ok {

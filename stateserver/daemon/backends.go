@@ -47,7 +47,7 @@ func (c Config) stateSettings() config.State {
 }
 
 // stateDir returns the parent of the backends' directories. If the user has chosen a directory, the result is a distinctively named
-// subdirectory, because the node empties it at startup.
+// subdirectory, because the node empties the resulting directory at startup.
 func (c Config) stateDir() string {
 	if c.StateDir != "" {
 		return filepath.Join(c.StateDir, "holdfast-state")

@@ -197,10 +197,10 @@ func configure(file string, given []config.FlagValue) (Config, error) {
 	return cfg, nil
 }
 
-// agentName returns the default name of an agent. The name contains no dot, so a certificate for *.node.holdfast matches it.
+// agentName returns the default name of an agent. The name contains no dot, so a certificate for *.node.holdfast matches the name.
 func agentName() (string, error) {
-	// A DaemonSet's pod gets a new host name after each upgrade, but streams reconnect to an agent by its name. The whole machine
-	// name is used, because some machines are named after their IP address.
+	// A DaemonSet's pod gets a new host name after each upgrade, but streams reconnect to an agent by the agent's name. The whole
+	// machine name is used, because some machines are named after their IP address.
 	if machine := os.Getenv("KUBERNETES_NODE_NAME"); machine != "" {
 		return "agent-" + strings.ReplaceAll(machine, ".", "-"), nil
 	}

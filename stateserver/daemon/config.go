@@ -1,5 +1,5 @@
-// Package daemon provides one Holdfast node as a library. cmd/holdfastd wraps it in a command line, and tests run several nodes in
-// one process.
+// Package daemon provides one Holdfast node as a library. cmd/holdfastd wraps this package in a command line, and tests run several
+// nodes in one process.
 package daemon
 
 import (
@@ -41,12 +41,12 @@ type Config struct {
 	// Join makes a node with a new data directory wait until it is added to a running cluster.
 	Join bool
 	// Agent makes the node a non-voting member. Whenever the node is not a member, it asks to join at JoinAddresses, which are peer
-	// addresses of some members. It leaves when it is closed. Agent requires Join.
+	// addresses of some members. The node leaves the cluster when the node is closed. Agent requires Join.
 	Agent         bool
 	JoinAddresses []string
 	// InsecureListen allows addresses other than loopback for ports without TLS.
 	InsecureListen bool
-	// MetricsListen is the host:port that serves /metrics, /healthz and /readyz. If it is empty, they are not served.
+	// MetricsListen is the host:port that serves /metrics, /healthz and /readyz. If it is empty, these endpoints are not served.
 	MetricsListen string
 	// RESTListen and ConsoleListen are the host:port addresses of the REST API and the web console. An empty address turns that
 	// port off.
@@ -73,17 +73,18 @@ type Config struct {
 
 	// HeartbeatInterval and SessionTimeout are sent to workers.
 	HeartbeatInterval, SessionTimeout time.Duration
-	// ReconnectGrace is how long the process of a broken stream may take to reconnect before its subtask is reassigned.
+	// ReconnectGrace is how long the process of a broken stream may take to reconnect before the stream's subtask is reassigned.
 	ReconnectGrace time.Duration
 	// TakeOverTimeout is how long a new version of a program waits for the active version's final checkpoint. StandByTime is how
 	// long an older version remains on standby after the last process of the newest version is gone.
 	TakeOverTimeout, StandByTime time.Duration
-	// DrainTimeout is how long a closing node waits for the checkpoints at which its subtasks move.
+	// DrainTimeout is how long a closing node waits for the checkpoints at which the node's subtasks move to other nodes.
 	DrainTimeout time.Duration
-	// ScaleUpDelay and ScaleDownDelay are how long a job whose parallelism follows its slots waits before it is rescaled.
+	// ScaleUpDelay and ScaleDownDelay are how long a job waits before being rescaled, if the job's parallelism follows the number
+	// of available slots.
 	ScaleUpDelay, ScaleDownDelay time.Duration
-	// AgentTimeout is how long an agent may be silent before the leader removes it. It also limits how long an outdated agent
-	// delays a higher cluster version.
+	// AgentTimeout is how long an agent may be silent before the leader removes the agent. AgentTimeout also limits how long an
+	// outdated agent delays a higher cluster version.
 	AgentTimeout time.Duration
 	// StatusInterval is how often a host reports its streams to the leader.
 	StatusInterval time.Duration
@@ -99,7 +100,7 @@ type Config struct {
 	KeepState time.Duration
 	// StateCacheBytes bounds the memory that each backend takes for its caches.
 	StateCacheBytes int64
-	// StateDiskBytes limits the files of all jobs on this node. With 0, only the reserve for the Raft log limits them.
+	// StateDiskBytes limits the files of all jobs on this node. With 0, only the reserve for the Raft log limits the files.
 	StateDiskBytes int64
 	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
 	NoStandbyCopies bool

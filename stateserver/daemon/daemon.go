@@ -179,9 +179,9 @@ func (d *Daemon) IsLeader() bool { return d.store.IsLeader() }
 // Snapshot takes a snapshot of the log now.
 func (d *Daemon) Snapshot() error { return d.store.Snapshot() }
 
-// Close drains the node: it hands over leadership, moves the workers away, and then stops. Leadership goes first so that other
-// nodes can reach the next leader while this node still answers, and so that workers resume under a leader that is not about to
-// stop.
+// Close drains the node: it hands over leadership, moves the workers away, and then stops. Leadership is handed over first so that
+// other nodes can reach the next leader while this node still answers, and so that workers resume under a leader that is not about
+// to stop.
 func (d *Daemon) Close() error {
 	within := func(limit time.Duration, step func(context.Context)) {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
@@ -231,7 +231,7 @@ func (d *Daemon) writeNodeFile() error {
 	return nil
 }
 
-// Run runs a node until ctx ends, then drains it.
+// Run runs a node until ctx ends, then drains the node.
 func Run(ctx context.Context, cfg Config) error {
 	d, err := Start(ctx, cfg)
 	if err != nil {

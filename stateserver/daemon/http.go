@@ -129,7 +129,7 @@ func (p *httpPort) address() string {
 	return p.lis.Addr().String()
 }
 
-// `health` returns a handler that responds with 200 and the text from `check`, or with 503 and its error.
+// `health` returns a handler that responds with 200 and the text from `check`, or with 503 and the error from `check`.
 func health(check func() (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")

@@ -55,7 +55,7 @@ func listenSocket(path string) (net.Listener, error) {
 }
 
 // agentAddress returns the address at which other nodes reach an agent that listens on all interfaces. That is the address of the
-// interface which routes to the agent's join addresses. No packet is sent. It returns "" if there is no such interface.
+// interface which routes to the agent's join addresses. No packet is sent. agentAddress returns "" if there is no such interface.
 func agentAddress(cfg Config) string {
 	host, port, err := net.SplitHostPort(cfg.PeerListen)
 	if all := host == "" || net.ParseIP(host).IsUnspecified(); !cfg.Agent || cfg.PeerAdvertise != "" || err != nil || !all || port == "0" {
@@ -85,7 +85,7 @@ func closeAll(listeners []net.Listener) (err error) {
 }
 
 // `reachable` returns the address at which others can reach a port that is bound to `bound`. For a port that is bound to all
-// interfaces, it uses the host at which peers reach this node.
+// interfaces, the result has the host at which peers reach this node.
 func reachable(bound string, peers func() string) string {
 	host, port, err := net.SplitHostPort(bound)
 	if err != nil || !net.ParseIP(host).IsUnspecified() {
@@ -97,8 +97,8 @@ func reachable(bound string, peers func() string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// warnOfLoopback warns if this machine's name resolves to a loopback address. The hosts files of some distributions map it to an
-// address like 127.0.1.1.
+// warnOfLoopback warns if this machine's name resolves to a loopback address. The hosts files of some distributions map that name
+// to an address like 127.0.1.1.
 func (d *Daemon) warnOfLoopback() {
 	for key, port := range map[string]struct{ listen, told string }{"listen": {d.cfg.Listen, d.ClientAddress()}, "peer-listen": {d.cfg.PeerListen, d.PeerAddress()}} {
 		host, _, err := net.SplitHostPort(port.listen)

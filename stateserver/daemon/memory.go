@@ -23,7 +23,7 @@ type memoryLimit struct {
 // goMemoryVariable is the variable that sets the Go runtime's memory limit.
 const goMemoryVariable = "GOMEMLIMIT"
 
-// fitMemory adapts the node's memory settings to the memory limit of its process, and logs the result. It makes the Go runtime
+// fitMemory adapts the node's memory settings to the memory limit of the process, and logs the result. It makes the Go runtime
 // collect earlier near the limit, and sizes the caches of the state backends as a share of the heap. It leaves explicitly
 // configured settings unchanged.
 func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
@@ -42,8 +42,9 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 // memory that Go does not count: thread stacks, the runtime's own tables, and allocations during a collection.
 func heapWithin(limit int64) int64 { return max(limit/2, limit-1<<30) }
 
-// memoryBudget returns the memory that jobs may use. Unless the user has set it, that is two thirds of the heap. The rest is for
-// the Raft log, for connections, and for garbage. Without a limit the heap may grow as far as the memory of the machine allows.
+// memoryBudget returns the memory that jobs may use. Unless the user has set a budget, the result is two thirds of the heap. The
+// rest is for the Raft log, for connections, and for garbage. Without a limit the heap may grow as far as the memory of the machine
+// allows.
 func (c Config) memoryBudget() int64 {
 	if c.MemoryBudget > 0 {
 		return c.MemoryBudget
@@ -109,8 +110,8 @@ func findMemoryLimit(root string) memoryLimit {
 	return lowest
 }
 
-// cgroupLimits reads the limits of a cgroup and of its ancestors, which also apply. In a container, the path may be that of the
-// host machine, and then only the root exists.
+// cgroupLimits reads the limits of a cgroup and of its ancestors, whose limits also apply. In a container, `group` may be a path on
+// the host machine, and then only the root cgroup exists.
 func cgroupLimits(mount, group string, files []string, lower func(int64, string)) {
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
 		for _, file := range files {

@@ -2,7 +2,7 @@ package daemon
 
 import "golang.org/x/sys/unix"
 
-// machineMemory returns the size of the machine's memory in bytes, 0 if it is unknown.
+// machineMemory returns the size of the machine's memory in bytes, or 0 if the size is unknown.
 func machineMemory() int64 {
 	var info unix.Sysinfo_t
 	if unix.Sysinfo(&info) != nil {

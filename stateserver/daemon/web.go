@@ -22,14 +22,14 @@ const (
 	webIdleTimeout = 2 * time.Minute
 	webHeaderBytes = 64 << 10
 	// webStreamBytes is the number of body bytes that HTTP/2 buffers for a request whose handler is not reading yet. webConnBytes
-	// is the corresponding limit for a connection. It is large enough for all waiting requests, so that they cannot block the
-	// request that is being read.
+	// is the corresponding limit for a connection. webConnBytes is large enough for all waiting requests, so that waiting requests
+	// cannot block the request that is being read.
 	webStreamBytes, webConnBytes = 128 << 10, 16 << 20
 	// webGrace is how long a closing node lets requests finish.
 	webGrace = 100 * time.Millisecond
 )
 
-// webPorts holds the ports of rest-listen and console-listen. Each is nil if its key is not set.
+// webPorts holds the ports of rest-listen and console-listen. Each is nil if its configuration key is not set.
 type webPorts struct{ rest, console *webPort }
 
 // listenWeb binds the ports. Connections wait until `serve` is called.
@@ -73,10 +73,10 @@ func (w *webPorts) close() {
 	w.console.close()
 }
 
-// RESTAddress returns the host:port of the REST API, or "" if it is off.
+// RESTAddress returns the host:port of the REST API, or "" if the API is off.
 func (d *Daemon) RESTAddress() string { return reachable(d.web.rest.address(), d.ClientAddress) }
 
-// ConsoleAddress returns the host:port of the web console, or "" if it is off.
+// ConsoleAddress returns the host:port of the web console, or "" if the console is off.
 func (d *Daemon) ConsoleAddress() string { return reachable(d.web.console.address(), d.ClientAddress) }
 
 // tellWeb logs the addresses of the web ports.

@@ -16,13 +16,13 @@ import (
 
 // Config holds the settings and dependencies of an Exchange.
 type Config struct {
-	// Context closes all links when it ends.
+	// All links are closed when Context ends.
 	Context context.Context
 	// NodeID is the id of this node. Targets on this node receive their frames by a direct call.
 	NodeID string
 	// Connect returns the connection that carries frames to another node. The connection is established on first use.
 	Connect func(nodeID string) (grpc.ClientConnInterface, error)
-	// Memory is charged for records in flight. If it is nil, there is no limit.
+	// Memory is charged for records in flight. If Memory is nil, there is no limit.
 	Memory *budget.Budget
 	Logger *slog.Logger
 }
@@ -68,7 +68,7 @@ type Exchange struct {
 	total Counters
 	// ports holds the open ports of subtasks with inputs.
 	ports map[uint64]*Port
-	// `early` holds the frames that arrived before their subtask's port was opened. `ended` holds the epochs whose ports were
+	// `early` holds the frames that arrived before the target subtask's port was opened. `ended` holds the epochs whose ports were
 	// closed.
 	early map[uint64]*early
 	ended map[uint64]ended
@@ -122,7 +122,8 @@ func (x *Exchange) Open(a Assignment, c Client) *Port {
 	return p
 }
 
-// register routes frames to a port, starting with those that arrived early. The caller must deliver the returned acknowledgements.
+// register routes frames to a port, starting with the frames that arrived early. The caller must deliver the returned
+// acknowledgements.
 func (x *Exchange) register(p *Port) (answers []answer) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -147,7 +148,8 @@ func (x *Exchange) register(p *Port) (answers []answer) {
 	return answers
 }
 
-// `closed` records that a port is closed, so that its frames are dropped. The flag `finished` is set if the subtask has finished.
+// `closed` records that a port is closed, so that frames for that port are dropped. The flag `finished` is set if the subtask has
+// finished.
 func (x *Exchange) closed(p *Port, finished bool) {
 	c := p.Counters()
 	x.mu.Lock()
@@ -233,8 +235,8 @@ func (x *Exchange) Sweep(epochOf func(subtask uint64) uint64) {
 	}
 }
 
-// `drop` forgets each subtask's epochs that are older than its epoch in `now`. It returns the lingering senders whose epoch has
-// ended.
+// `drop` forgets every epoch of a subtask that is older than the subtask's epoch in `now`. It returns the lingering senders whose
+// epoch has ended.
 func (x *Exchange) drop(now map[uint64]uint64) (over []*sender) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

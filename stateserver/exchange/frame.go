@@ -19,7 +19,8 @@ const (
 	mark
 )
 
-// frame is one message from a sender to a target. It must not be changed once it is sent, because a target on this node shares it.
+// frame is one message from a sender to a target. A frame must not be changed once it is sent, because a target on this node
+// receives the frame itself and not a copy.
 type frame struct {
 	number     uint64
 	kind       kind

@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// InFlight holds the records that are on their way to a subtask when it cuts an unaligned checkpoint.
+// InFlight holds the records that are on their way to a subtask when the subtask cuts an unaligned checkpoint.
 type InFlight struct {
 	checkpoint uint64
 	content    *holdfastv1.InFlight
@@ -19,8 +19,9 @@ type InFlight struct {
 	over bool
 }
 
-// Wait waits for the barriers of all senders, and returns the records that came before them. It returns at once if the barriers had
-// arrived by the cut. The only error is that of ctx, which the caller must cancel when the checkpoint completes or is aborted.
+// Wait waits for the barriers of all senders, and returns the records that came before those barriers. It returns at once if the
+// barriers had arrived by the cut. The only error is that of ctx, which the caller must cancel when the checkpoint completes or is
+// aborted.
 func (f *InFlight) Wait(ctx context.Context) (*holdfastv1.InFlight, error) {
 	select {
 	case <-f.done:
@@ -74,7 +75,7 @@ func (p *Port) InFlight(checkpoint uint64) *InFlight {
 }
 
 // Restore queues the in-flight records of the restored checkpoint ahead of all new input (rule X12). `old` holds the records of all
-// subtasks, in order. Call it before Begin.
+// subtasks, in order. Call Restore before Begin.
 func (p *Port) Restore(old []*holdfastv1.InFlight) {
 	if p.in == nil {
 		return
@@ -154,7 +155,7 @@ func pick(b *holdfastv1.OutputBatch, wanted func(i int, key []byte) bool) *holdf
 	return p.batch
 }
 
-// restore puts restored frames at the head of the queue. Their senders are gone, so they need no acknowledgement.
+// restore puts restored frames at the head of the queue. These frames need no acknowledgement, because their senders are gone.
 func (q *queue) restore(frames []*frame) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -225,8 +226,8 @@ func (q *queue) beginCut(checkpoint uint64) {
 }
 
 // `fly` collects the in-flight records of an unaligned checkpoint, starting at the given record of an input. It returns false if
-// the client has already processed that input, or was never sent it. Held frames come after the barriers, and are not in the
-// queue's line yet. The caller holds mu.
+// the client has already processed that input, or never received that input. Held frames come after the barriers, and are not in
+// the queue's line yet. The caller holds mu.
 func (q *queue) fly(seq uint64, record uint32) bool {
 	f := &InFlight{
 		checkpoint: q.newest, done: make(chan struct{}),

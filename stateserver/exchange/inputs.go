@@ -22,8 +22,8 @@ func (q *queue) hasRoom() bool {
 		q.handInputs < q.limits.maxInHand && q.handBytes < q.limits.inHandBytes && q.came-q.left-q.handBytes >= q.limits.gatherBytes
 }
 
-// `give` builds an input from the first frame in `line`, and from later frames of the same edge that may be merged with it. The
-// caller holds mu.
+// `give` builds an input from the first frame in `line`, and from later frames of the same edge that may be merged with the first.
+// The caller holds mu.
 func (q *queue) give() *holdfastv1.Input {
 	edge := q.line.at(0).f.edge
 	batches, cost := q.gather(edge)
@@ -40,8 +40,9 @@ func (q *queue) give() *holdfastv1.Input {
 	return m
 }
 
-// `gather` removes the acknowledged frames of an edge from `line`. They may overtake frames of other edges, and watermarks that
-// would make none of their records late, but never a barrier or an end marker (rule X6). The caller holds mu.
+// `gather` removes the acknowledged frames of an edge from `line`. These frames may overtake frames of other edges. They may also
+// overtake a watermark that would make none of the gathered records late. They never overtake a barrier or an end marker (rule X6).
+// The caller holds mu.
 func (q *queue) gather(edge uint32) (batches []*holdfastv1.OutputBatch, cost int) {
 	batches, passed := q.inputBatches[:0], q.passedOver[:0]
 	seen := 0
@@ -82,13 +83,13 @@ type pace struct {
 	busy  time.Duration
 	// lastDone is the time at which the client finished its newest input.
 	lastDone time.Time
-	// The field `quickest` is the shortest processing time of an input since W was last at its minimum.
+	// The field `quickest` is the shortest processing time of an input since the flow-control window W was last at its minimum.
 	quickest time.Duration
 }
 
-// These constants extend limits.horizon for a client that takes seconds for each input however few records it holds, as with
-// asynchronous calls. The horizon grows to fixedShare times the duration of the quickest input, up to longestHorizon. Otherwise
-// such a client would get its records one by one.
+// These constants extend limits.horizon for a slow client, which would otherwise get its records one by one. Such a client takes
+// seconds for each input however small the input is, as with asynchronous calls. The horizon grows to fixedShare times the duration
+// of the quickest input, up to longestHorizon.
 const fixedShare, longestHorizon = 3, 30 * time.Second
 
 // `follow` records a processed input, and sets the flow-control window W to the amount that the client processes in limits.horizon.

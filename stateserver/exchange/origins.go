@@ -6,11 +6,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Each record names the source split that it derives from (protocol 14.3). A batch has a table of splits with base offsets, and for
-// each record an index into that table and a relative offset. Batches from clients that do not track origins lack these columns.
+// Each record names the source split that the record derives from (protocol 14.3). A batch has a table of splits with base offsets,
+// and for each record an index into that table and a relative offset. Batches from clients that do not track origins lack these
+// columns.
 
-// sharedOrigins is the largest table of splits that is kept whole when a batch is divided. From a larger table, each part drops the
-// splits that it does not use.
+// sharedOrigins is the largest table of splits that is kept whole when a batch is divided. If the table is larger, each part of the
+// batch keeps only the splits that the part uses.
 const sharedOrigins = 16
 
 func hasOrigins(b *holdfastv1.OutputBatch) bool { return len(b.RecordOffsets) > 0 }
@@ -42,7 +43,7 @@ func originBytes(b *holdfastv1.OutputBatch) int {
 	return n
 }
 
-// makeRoomForOrigins allocates origin columns in the part `to` if the batch `from` has them.
+// makeRoomForOrigins allocates origin columns in the part `to` if the batch `from` has such columns.
 func makeRoomForOrigins(to, from *holdfastv1.OutputBatch) {
 	if !hasOrigins(from) {
 		return
@@ -100,7 +101,7 @@ type originKey struct {
 	stamp           string
 }
 
-// isForAll reports whether record i is a withdrawal without a key. Any subtask may hold the values that it withdraws.
+// isForAll reports whether record i is a withdrawal without a key. Any subtask may hold the values that such a record withdraws.
 func isForAll(b *holdfastv1.OutputBatch, i int) bool {
 	if b.KeyLengths[i] != 0 || !hasOrigins(b) {
 		return false
@@ -111,7 +112,7 @@ func isForAll(b *holdfastv1.OutputBatch, i int) bool {
 	return b.Origins[b.RecordOrigins[i]].GetWithdrawal()
 }
 
-// mergeOrigins gives a merged batch the origins of the batches that it was made from.
+// mergeOrigins copies the origins of `batches` into `out`, the batch that results from merging them.
 func mergeOrigins(out *holdfastv1.OutputBatch, batches []*holdfastv1.OutputBatch) {
 	any := false
 	for _, b := range batches {

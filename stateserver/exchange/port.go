@@ -7,8 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Port connects one attempt to the exchange. Its methods never block and never call the Client; a goroutine of the port does that. Emit,
-// Passed, Processed and End must be called in the order of the stream.
+// Port connects one attempt to the exchange. The port's methods never block and never call the Client; only a goroutine of the port
+// calls the Client. Emit, Passed, Processed and End must be called in the order of the stream.
 type Port struct {
 	x *Exchange
 	Assignment
@@ -81,7 +81,7 @@ func (p *Port) FirstBarrier(checkpoint uint64) time.Time {
 	return p.in.began
 }
 
-// HotKeys returns the keys that were most frequent since the last call, with their shares.
+// HotKeys returns the keys that were most frequent since the last call, with each key's share of the records.
 func (p *Port) HotKeys() []*holdfastv1.HotKey {
 	if p.in == nil {
 		return nil
@@ -127,7 +127,7 @@ func (p *Port) Counters() Counters {
 	return c
 }
 
-// QueueFill returns how full the input queue is, from 0 to 1. While it is full, senders get no acknowledgements.
+// QueueFill returns how full the input queue is, from 0 to 1. While the queue is full, senders get no acknowledgements.
 func (p *Port) QueueFill() float64 {
 	if p.in == nil {
 		return 0

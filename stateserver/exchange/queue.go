@@ -24,8 +24,8 @@ type limits struct {
 	maxInHand, inHandBytes int
 	// mergeBytes limits an input that is merged from several frames. A busy client gets another input once gatherBytes are waiting.
 	mergeBytes, gatherBytes int
-	// cutAfter is how long a checkpoint waits for alignment, counted from its first barrier, before it is taken unaligned (rule
-	// X7).
+	// cutAfter is how long a checkpoint waits for alignment, counted from the first barrier, before the checkpoint is taken
+	// unaligned (rule X7).
 	cutAfter time.Duration
 }
 
@@ -60,8 +60,8 @@ type queue struct {
 	closed bool
 	failed *holdfastv1.Error
 
-	// The field `line` holds the frames that may go to the client, in order. The field `open` counts the frames at its start that have
-	// been acknowledged.
+	// The field `line` holds the frames that may go to the client, in order. The field `open` counts the frames at the start of
+	// `line` that have been acknowledged.
 	line fifo[entry]
 	open int
 	// The field `window` is the flow-control window W, in bytes. The field `short` is set if a frame has had to wait since W last
@@ -70,7 +70,7 @@ type queue struct {
 	short  bool
 	pace   pace
 	// The field `hand` holds the inputs that the client has received. It also holds barriers and end markers, which take effect
-	// once the client has processed the inputs before them.
+	// once the client has processed the inputs that precede them.
 	hand         fifo[given]
 	handInputs   int
 	handBytes    int
@@ -84,7 +84,7 @@ type queue struct {
 	began        time.Time // when that checkpoint's first barrier arrived
 	over         uint64    // the newest checkpoint that holds back no frames, because it has been cut here or is decided
 	pending      uint64    // the checkpoint that this node has seen as pending
-	mayFly       int       // bytes that may be in flight at its cut; 0 means aligned
+	mayFly       int       // bytes that may be in flight at that checkpoint's cut; 0 means aligned
 	early        uint64    // the newest checkpoint that is taken unaligned
 	flight       *InFlight
 	cutDue       uint64 // the newest checkpoint that is, or was, due to be reported to the session
@@ -178,7 +178,7 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 	}
 	switch {
 	case f.number <= in.received:
-		// The frame is a duplicate from a broken stream, on which its acknowledgement may have been lost too.
+		// The frame is a duplicate from a broken stream, on which the frame's acknowledgement may have been lost too.
 		return in.answered
 	case f.number > in.received+1:
 		q.fail(fmt.Sprintf("frame %d of subtask %d arrived directly after frame %d", f.number, sender, in.received))
@@ -219,7 +219,7 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 	return in.told
 }
 
-// `account` charges the queue's contents to its job's memory budget. The caller holds mu.
+// `account` charges the queue's contents to the job's memory budget. The caller holds mu.
 func (q *queue) account() { q.memory.Set(int64(q.came - q.left + q.heldBytes)) }
 
 // `push` appends a frame to `line`. The caller holds mu.
@@ -239,8 +239,8 @@ func (q *queue) release() {
 	q.heldBytes = 0
 }
 
-// advance acknowledges the frames that fit into the window (rule X5), and wakes the port if it has work. Acknowledgements for the
-// sender `own` are left for the caller to deliver. The caller holds mu.
+// advance acknowledges the frames that fit into the window (rule X5), and wakes the port if the port has work. Acknowledgements for
+// the sender `own` are left for the caller to deliver. The caller holds mu.
 func (q *queue) advance(own *inlet) {
 	q.account()
 	for q.open < q.line.len() {
@@ -333,7 +333,8 @@ func (q *queue) done(through uint64) *holdfastv1.Error {
 	return nil
 }
 
-// `reached` releases the inputs that the client has processed, and counts the barriers that follow them. The caller holds mu.
+// `reached` releases the inputs that the client has processed, and counts the barriers that follow those inputs. The caller holds
+// mu.
 func (q *queue) reached() {
 	for q.hand.len() > 0 {
 		g := q.hand.at(0)
@@ -427,7 +428,7 @@ func (q *queue) end(checkpoint uint64) {
 	}
 }
 
-// isPending records a pending checkpoint, and how many bytes may be in flight at its cut.
+// isPending records a pending checkpoint, and how many bytes may be in flight at that checkpoint's cut.
 func (q *queue) isPending(checkpoint uint64, mayFly int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -445,7 +446,7 @@ func (q *queue) begin() {
 	q.port.wake()
 }
 
-// fail ends the attempt because frames are missing. Only a restart of the region can resend them. The caller holds mu.
+// fail ends the attempt because frames are missing. Only a restart of the region can resend the frames. The caller holds mu.
 func (q *queue) fail(why string) {
 	if q.failed == nil {
 		q.failed = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "records between subtasks are missing: "+why)
@@ -460,8 +461,8 @@ type answer struct {
 	through uint64
 }
 
-// `answers` appends the acknowledgements that are due. It also returns any checkpoint that may be cut and any failure. Each of
-// those is returned only once.
+// `answers` appends the acknowledgements that are due. It also returns any checkpoint that may be cut and any failure. Each
+// checkpoint and each failure is returned only once.
 func (q *queue) answers(out []answer) (_ []answer, cutDue uint64, failed *holdfastv1.Error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -507,7 +508,7 @@ func (q *queue) room() int {
 	return q.window
 }
 
-// counters returns the counters of the received records. Queued covers those not processed yet.
+// counters returns the counters of the received records. Queued covers the records that are not processed yet.
 func (q *queue) counters() Counters {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -22,7 +22,7 @@ const (
 type sender struct {
 	x     *Exchange
 	port  *Port
-	edges map[uint32]*outgoing // only Emit touches their mutable fields
+	edges map[uint32]*outgoing // only Emit touches the mutable fields of an edge
 
 	mu       sync.Mutex
 	channels []*channel // one for each target, whatever edges lead to it
@@ -55,12 +55,12 @@ type channel struct {
 	s *sender
 	// `link` leads to the target's node. It is nil if the target is on this node.
 	link *nodeLink
-	// The field `number` is the newest frame's number, and the field `open` holds the unacknowledged frames. The field `sent` counts how
-	// many of those have been written to the link's stream. The sender's mu guards these fields.
+	// The field `number` is the newest frame's number, and the field `open` holds the unacknowledged frames. The field `sent`
+	// counts how many of the unacknowledged frames have been written to the link's stream. The sender's mu guards these fields.
 	number uint64
 	open   fifo[*frame]
 	sent   int
-	// `ready` is set while the channel is in the link's ready list. The link's mu guards it.
+	// `ready` is set while the channel is in the link's ready list. The link's mu guards `ready`.
 	ready bool
 }
 
@@ -242,7 +242,7 @@ func (s *sender) next() uint64 {
 	return s.told
 }
 
-// close ends the sender. If the subtask has finished, frames that it has sent are still delivered to other nodes.
+// close ends the sender. If the subtask has finished, frames that were already sent are still delivered to other nodes.
 func (s *sender) close() (hasFinished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -25,7 +25,7 @@ func (r *replies) answer(w way, through uint64) {
 	}
 }
 
-// Serve receives frames from another node until its stream ends. It never waits for a receiving subtask.
+// Serve receives frames from another node until the stream ends. It never waits for a receiving subtask.
 func (x *Exchange) Serve(s internalv1.PeerService_ExchangeServer) error {
 	x.mu.Lock()
 	x.streams++

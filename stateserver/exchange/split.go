@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// maxBatchBytes bounds a batch on the wire, so that it fits into every message that it travels in.
+// maxBatchBytes limits the encoded size of a batch, so that the batch fits into any message that carries it.
 const maxBatchBytes = link.MaxMessageBytes - 256
 
 // toAll is the target index of a record that goes to every subtask. Any valid parallelism is less than toAll.

@@ -9,18 +9,18 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// queueTime tracks the event time of the input that a queue gives to its client (rule X13). The queue's mu guards it.
+// queueTime tracks the event time of the input that a queue gives to the client (rule X13). The queue's mu guards the queueTime.
 type queueTime struct {
-	// `least` tracks the minimum watermark of all senders, which it identifies by inlet.index. A sender that has ended remains in
-	// it, with its watermark at the end of time.
+	// `least` tracks the minimum watermark of all senders. Senders are identified by inlet.index. A sender that has ended remains
+	// in `least`, with a watermark at the end of time.
 	least *watermark.Least
-	// The field `told` is the newest watermark sent to the client. The field `marks` counts the watermarks sent, and the field `passed`
-	// counts those that the client has passed on.
+	// The field `told` is the newest watermark sent to the client. The field `marks` counts the watermarks sent, and the field
+	// `passed` counts the watermarks that the client has passed on.
 	told          watermark.Mark
 	marks, passed uint64
 	// The field `done` is the newest watermark that the client has passed on and before which all records are processed.
 	done watermark.Mark
-	// endsLoading is the number of the watermark that told the client that its tables are fully loaded, or 0.
+	// endsLoading is the number of the watermark that told the client that the client's tables are fully loaded, or 0.
 	endsLoading uint64
 }
 
@@ -69,7 +69,7 @@ func (t *queueTime) come(in *inlet, m watermark.Mark) {
 }
 
 // `due` reports whether a new watermark should be sent to the client. Normally only one watermark is outstanding at a time. If
-// `follows` is set, an input is about to be sent, and the watermark must precede it regardless.
+// `follows` is set, an input is about to be sent, and the watermark must precede that input regardless.
 func (t *queueTime) due(follows bool) bool {
 	return t != nil && t.least.Mark() != t.told && (follows || t.marks == t.passed)
 }
@@ -111,7 +111,7 @@ func (s *sender) watermark(m watermark.Mark) {
 	}
 }
 
-// TimeFrom sets the event time of the restored checkpoint. Call it before Begin.
+// TimeFrom sets the event time of the restored checkpoint. Call TimeFrom before Begin.
 func (p *Port) TimeFrom(from watermark.Mark) {
 	if p.in != nil && p.in.time != nil {
 		p.in.mu.Lock()
@@ -121,7 +121,8 @@ func (p *Port) TimeFrom(from watermark.Mark) {
 	}
 }
 
-// WatermarkPassed notifies the port that the client has fired the timers that a watermark made due, and has emitted their output.
+// WatermarkPassed notifies the port that the client has fired the timers that a watermark made due, and has emitted the timers'
+// output.
 func (p *Port) WatermarkPassed(m watermark.Mark) {
 	if p.in != nil {
 		p.in.timePassed()
@@ -145,7 +146,7 @@ func (p *Port) TimeAt(inputSeq uint64) watermark.Mark {
 func (q *queue) timeAt(seq uint64) watermark.Mark {
 	at := q.time.done
 	if q.time.passed < q.time.endsLoading {
-		return at // values still wait for a table, and after a restore they would be late at any newer time
+		return at // values still wait for a table, and after a restore those values would be late at any newer time
 	}
 	for i := range q.hand.len() {
 		if g := q.hand.at(i); g.mark > 0 && g.after < seq {

@@ -25,7 +25,7 @@ const (
 	copySamples = 5000
 )
 
-// Store holds frames, each of which contains the samples of all jobs at one time. The zero Store is empty, and it is safe for
+// Store holds frames, each of which contains the samples of all jobs at one time. The zero Store is empty, and a Store is safe for
 // concurrent use.
 type Store struct {
 	mu      sync.Mutex

@@ -24,8 +24,8 @@ func (t *timeline) add(timeMs int64, kind holdfastv1.JobEventKind, format string
 	return e
 }
 
-// Timeline returns what has happened to a job, oldest first. The parameter `records` holds all jobs of that name, in the order of
-// their creation.
+// Timeline returns what has happened to a job, oldest first. The parameter `records` holds all jobs with the job's name, in order
+// of creation.
 func Timeline(records []*internalv1.Job, samples []*holdfastv1.JobSample) []*holdfastv1.JobEvent {
 	var t timeline
 	replaced := map[string]*internalv1.Job{}

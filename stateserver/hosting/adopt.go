@@ -50,8 +50,8 @@ func (m *States) adopt(ctx context.Context, sub *subject, st backend.State, r *s
 	return wanted, adopter.Adopt(ctx, files, donors)
 }
 
-// `unchanged` returns the number of a wanted state in an old vertex, if that vertex stored it exactly as the new subtask does. Even
-// the TTL's duration must match, because operations that wait to be merged depend on it.
+// `unchanged` returns the number of a wanted state in an old vertex, if that vertex stored the state exactly as the new subtask
+// does. Even the TTL's duration must match, because operations that wait to be merged depend on that duration.
 func unchanged(v coordinator.SnapshotVertex, r *snapshots.Reader, w snapshots.Wanted, space *keyedstate.SpaceConfig) (number uint32, ok bool) {
 	i := slices.IndexFunc(v.StateIDs, func(id *holdfastv1.StateId) bool {
 		return id.OperatorUid == w.OperatorUID && id.StateName == w.StateName

@@ -57,9 +57,9 @@ func (m *States) tryInFlight(ctx context.Context, log *slog.Logger, sub *subject
 	return all, m.checkEdges(sub, all)
 }
 
-// reroute addresses in-flight records to the input that receives them in this version of the job. That is an input of their
-// original operator. If that operator is gone, it is the input of the only new operator that reads from their sender. reroute
-// returns false if there is no such input.
+// reroute addresses in-flight records to the input that receives them in this version of the job. Normally that is an input of the
+// operator to which the records were originally sent. If that operator is gone, the records go to the only new operator that reads
+// from the records' sender. reroute returns false if there is no such input.
 func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func(uid string) bool) bool {
 	if input, from, ok := coordinator.InputFor(spec, r.OperatorUid, r.Input, r.FromUid); ok {
 		r.Input, r.FromUid = input, from

@@ -99,7 +99,7 @@ func (l *loader) section(e backend.Entry) *holdfastv1.FlushSection {
 	return s
 }
 
-// send proposes a chunk and waits for it.
+// send proposes a chunk and waits for the result.
 func (l *loader) send(last bool) error {
 	l.chunk++
 	_, index, e := l.m.node.Do(l.ctx, &internalv1.Command{Command: &internalv1.Command_LoadState{LoadState: &internalv1.LoadState{

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Within limits the states to the memory budget b. Each backend that has a cache takes cacheBytes of that budget. Call it before
-// any state is opened.
+// Within limits the states to the memory budget b. Each backend that has a cache takes cacheBytes of that budget. Call Within
+// before any state is opened.
 func (m *States) Within(b *budget.Budget, cacheBytes int64) {
 	m.memory = b
 	if b != nil {
@@ -18,8 +18,8 @@ func (m *States) Within(b *budget.Budget, cacheBytes int64) {
 	}
 }
 
-// `account` charges the memory of a new state to its job, and returns the account. It returns nil for a state that lives in its
-// backend's cache.
+// `account` charges the memory of a new state to the state's job, and returns the account. It returns nil for a state that lives in
+// its backend's cache.
 func (m *States) account(sub *subject, st backend.State) *budget.Account {
 	inMemory, ok := st.(backend.InMemory)
 	if !ok {

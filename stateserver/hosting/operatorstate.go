@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// OperatorState reads the operator state that an attempt starts with: its share of the state that all subtasks of its operators had in the
-// restored snapshot. Temporary errors are retried until ctx ends.
+// OperatorState reads the operator state that an attempt starts with. That is the attempt's share of the state that all subtasks of
+// the attempt's operators had in the restored snapshot. Temporary errors are retried until ctx ends.
 func (m *States) OperatorState(ctx context.Context, log *slog.Logger, subtask, token uint64) ([]*holdfastv1.OperatorState, error) {
 	sub, err := m.subjectOf(subtask, token)
 	if err != nil {
@@ -85,8 +85,8 @@ func (m *States) operatorStatesBefore(ctx context.Context, sub *subject) (old fu
 	}, func() { _ = r.Close() }, nil
 }
 
-// ownOperatorStates reads a checkpoint of the job itself, whose parallelism is always
-// the same.
+// ownOperatorStates reads the operator states from one of the job's own checkpoints. Such a checkpoint always has the same
+// parallelism as the job.
 func (m *States) ownOperatorStates(ctx context.Context, sub *subject) ([]*holdfastv1.OperatorStates, error) {
 	parts := sub.restore.OperatorState
 	if e := coordinator.CheckRestoredOperatorState(sub.operatorStates, coordinator.FileBytes(parts), sub.parallelism, sub.parallelism); e != nil {
@@ -106,7 +106,7 @@ func (m *States) ownOperatorStates(ctx context.Context, sub *subject) ([]*holdfa
 	return all, nil
 }
 
-// openRestore opens the snapshot that a job was submitted with, and checks that it has not been replaced.
+// openRestore opens the snapshot that a job was submitted with, and checks that the snapshot has not been replaced.
 func (m *States) openRestore(ctx context.Context, sub *subject) (*snapshots.Reader, error) {
 	from := sub.restore.From
 	switch {

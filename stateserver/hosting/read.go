@@ -83,7 +83,7 @@ func (m *States) readWorking(ctx context.Context, r *internalv1.ReadStateRequest
 	return out, err
 }
 
-// readCheckpoint seeks in the files of a checkpoint if the backend can, and otherwise scans them sequentially.
+// readCheckpoint seeks in the files of a checkpoint if the backend can, and otherwise scans the files sequentially.
 func (m *States) readCheckpoint(ctx context.Context, v coordinator.SubtaskView, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	if m.backends == nil {
 		return nil, fmt.Errorf("this node has no state backend %q", v.Backend)

@@ -25,7 +25,7 @@ const (
 	maxWalks = 2
 )
 
-// `share` limits work to a rate, measured in seconds of work per second. Work is charged afterwards, because its cost is not known
+// `share` limits work to a rate, measured in seconds of work per second. Work is charged afterwards, because the cost is not known
 // in advance.
 type share struct {
 	rate float64

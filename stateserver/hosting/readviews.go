@@ -73,7 +73,7 @@ func (vs *views) release(v *view) {
 	vs.trim(func(*view) bool { return true })
 }
 
-// trim closes the unused views that the function `keep` rejects, and those beyond maxViews.
+// trim closes the unused views that the function `keep` rejects, and the unused views in excess of maxViews.
 func (vs *views) trim(keep func(*view) bool) {
 	var dropped []*view
 	vs.mu.Lock()

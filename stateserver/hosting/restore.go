@@ -34,7 +34,7 @@ type errRestore struct{ e *holdfastv1.Error }
 func (e errRestore) Error() string { return e.e.Message }
 
 // `restored` opens the state of an attempt, and fills it from the restore point. It retries transient failures until ctx ends, and
-// returns an errRestore for others.
+// returns an errRestore for any other failure.
 func (m *States) restored(ctx context.Context, sub *subject) (backend.State, error) {
 	log := m.log.With("job", sub.view.JobID, "subtask", sub.view.ID, "checkpoint", sub.restore.CheckpointID)
 	began := time.Now()
@@ -119,7 +119,8 @@ func (m *States) fill(ctx context.Context, sub *subject, st backend.State) error
 	return st.Restore(ctx, files, sub.restore.Handles)
 }
 
-// `lost` reports whether an error says that the snapshot differs from what was written, so that no host could ever restore it.
+// `lost` reports whether an error says that the snapshot differs from what was written, so that no host could ever restore the
+// snapshot.
 func lost(err error) bool {
 	for _, e := range []error{backend.ErrDamaged, filestore.ErrLost, storage.ErrCorrupt, metadata.ErrNewer, snapshots.ErrKeySpread} {
 		if errors.Is(err, e) {
@@ -137,8 +138,8 @@ func refusesNode(err error) bool {
 	return isStorage && storage.Permanent(err) && !lost(err) && !errors.Is(err, context.Canceled)
 }
 
-// fillFromSnapshot fills a state from the snapshot that its job was submitted with. It reads the part of every old subtask whose
-// key groups overlap this subtask's.
+// fillFromSnapshot fills a state from the snapshot that the state's job was submitted with. It reads the part of every old subtask
+// whose key groups overlap this subtask's.
 func (m *States) fillFromSnapshot(ctx context.Context, sub *subject, st backend.State) error {
 	return m.readSnapshot(ctx, sub, st, func(es backend.Entries) error { return st.Load(ctx, es) })
 }

@@ -17,7 +17,7 @@ const (
 	// RestorePatience is how long a node retries a restore that the storage refuses. The cause may go away, for example when a
 	// mount appears, a role is renewed or a clock is corrected. After that time the job is suspended, so that the user notices.
 	RestorePatience = 5 * time.Minute
-	// elsewhereAfter is how long the storage may refuse a restore before this node asks other nodes whether they can see the
+	// elsewhereAfter is how long the storage may refuse a restore before this node asks other nodes whether those nodes can see the
 	// snapshot.
 	elsewhereAfter = 3 * time.Second
 	// askWait is the timeout for asking one other node whether it can see the snapshot.
@@ -40,7 +40,7 @@ func (e Elsewhere) Error() string {
 func (e Elsewhere) Unwrap() error { return e.Err }
 
 // seenBy returns the address of a voter that can see the files from which an attempt starts, so that the attempt can move there. It
-// returns "" if there is none. It also returns "" if the job's restarts are limited, because moving uses up a restart.
+// returns "" if there is no such voter. It also returns "" if the job's restarts are limited, because moving uses up a restart.
 func (m *States) seenBy(ctx context.Context, sub *subject) (address string) {
 	if !restartsForEver(sub.spec) {
 		return ""
@@ -76,7 +76,7 @@ func restartsForEver(spec *holdfastv1.JobSpec) bool {
 	return e != nil && e.AttemptsBeforeResetBackoff == 0
 }
 
-// firstFile returns the name of one of the snapshot's files, and the URL of the directory that contains it.
+// firstFile returns the name of one of the snapshot's files, and the URL of the directory that contains that file.
 func firstFile(sub *subject) (url, name string) {
 	job, directory, parts := sub.view.DirectoryID, sub.spec.Checkpoint.GetDirectory(), append(slices.Concat(sub.restore.Handles, sub.restore.OperatorState), sub.restore.InFlight)
 	switch {

@@ -16,7 +16,7 @@ const (
 	// delegateBytes is the threshold for delegating a savepoint. If a node holds more bytes of a subtask's files than this, that
 	// node writes the subtask's part of the savepoint.
 	delegateBytes = 8 << 20
-	// writerSilence is how long a node that writes part of a savepoint may be silent before the request to it is cancelled.
+	// writerSilence is how long a node that writes part of a savepoint may be silent before the request to that node is cancelled.
 	writerSilence = 10 * time.Second
 )
 

@@ -23,7 +23,7 @@ type checkpointSource struct {
 	snap *coordinator.Snapshot
 }
 
-// Source returns a source for the state in a completed checkpoint of a job, whichever backend wrote it.
+// Source returns a source for the state in a completed checkpoint of a job, whichever backend wrote the checkpoint.
 func (m *States) Source(snap *coordinator.Snapshot) snapshots.Source {
 	return checkpointSource{m, snap}
 }
@@ -79,7 +79,7 @@ func (x checkpointSource) Output(ctx context.Context, u *holdfastv1.OutputUnit) 
 	return snapshots.OpenOutput(ctx, stores.Registry, job, u)
 }
 
-// storedState is the keyed state of one subtask in a completed checkpoint, with what a backend needs to read it.
+// storedState is the keyed state of one subtask in a completed checkpoint, with what a backend needs to read that state.
 type storedState struct {
 	backend backend.Backend
 	spec    backend.Spec

@@ -25,8 +25,8 @@ import (
 // stream's reader never waits for the state.
 const queueSize = 256
 
-// State is the working state of one attempt of a subtask. In a job without checkpoints, all attempts of the subtask share it. One
-// goroutine runs the tasks of the owning attempt in order; tasks of any other attempt are not started (rule H3).
+// State is the working state of one attempt of a subtask. In a job without checkpoints, all attempts of the subtask share the
+// State. One goroutine runs the tasks of the owning attempt in order; tasks of any other attempt are not started (rule H3).
 type State struct {
 	m           *States
 	log         *slog.Logger
@@ -40,9 +40,9 @@ type State struct {
 	names       map[uint32]string // of states, for people
 	stateIDs    []uint32
 	space       keyedstate.SpaceConfig
-	// Entries is the state as clients see it, with lists and maps that are stored by entry. Only tasks may use it.
+	// Entries is the state as clients see it, with lists and maps that are stored by entry. Only tasks may use Entries.
 	Entries *byentry.State
-	// `timers` caches the next timers of each state that was queried, by state id. Only tasks may use it.
+	// `timers` caches the next timers of each state that was queried, by state id. Only tasks may use `timers`.
 	timers map[uint32]*timers.Index
 
 	// `owner` is the token of the attempt whose tasks run, or 0 for none.
@@ -59,7 +59,7 @@ type State struct {
 	flushed atomic.Uint64
 
 	uploads jobfiles.Uploads
-	// uploadsEarly is set once the state has been given its files for early uploads.
+	// uploadsEarly is set once the state has been given the Files to which it uploads early.
 	uploadsEarly bool
 	// `memory` is nil if the state uses no memory outside its backend's cache.
 	memory *budget.Account
@@ -130,8 +130,8 @@ func (h *State) run(st backend.State) {
 // maintainEvery is how often Maintain is called on a state that has no work due.
 const maintainEvery = time.Second
 
-// maintain lets the state do one step of its own work, and returns the time until the next step. Such work takes at most a fifth of
-// the goroutine's time.
+// maintain lets the state do one step of background work, and returns the time until the next step. Such work takes at most a fifth
+// of the goroutine's time.
 func (h *State) maintain(st backend.Maintainer) time.Duration {
 	if began := time.Now(); st.Maintain(h.m.node.Now().UnixMilli()) {
 		return 4 * time.Since(began)

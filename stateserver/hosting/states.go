@@ -124,7 +124,7 @@ type subject struct {
 	// it is nil.
 	origin *coordinator.Snapshot
 	states []*holdfastv1.StateId
-	// The subtask's index, its parallelism, and the operator states of its chain.
+	// The subtask's index, the parallelism, and the operator states of the subtask's chain.
 	index, parallelism uint32
 	operatorStates     []coordinator.DeclaredOperatorState
 	// The field `room` is the backend.Spec.Room of the subject's state. stopWaiting ends the context `lifetime`, so that the state's
@@ -148,8 +148,8 @@ func (m *States) Open(ctx context.Context, subtask, token uint64) (*State, error
 }
 
 // openSubject gives an attempt its state (rules C1 and W2). That is either the state that this node has kept from the previous
-// attempt, or a new one from the restore point. Any other state of the subtask on this host is closed first, after its current
-// frame (rule H4).
+// attempt, or a new one from the restore point. Any other state of the subtask on this host is closed first, after finishing the
+// frame that it is processing (rule H4).
 func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) {
 	sl := m.slot(sub.view.ID)
 	sl.mu.Lock()
@@ -168,7 +168,7 @@ func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) 
 		sl.h.close()
 		sl.h = nil
 	}
-	// The state may outlive the attempt, but its restore does not.
+	// The state may outlive the attempt, but restoring the state stops when the attempt ends.
 	waits, stop := context.WithCancel(m.node.Context())
 	sub.room, sub.stopWaiting = func(n int) error { return m.disk.Take(waits, sub.view.JobID, n) }, stop
 	sub.lifetime = waits
@@ -204,8 +204,8 @@ func (m *States) tellLoaded(ctx context.Context, sub *subject) error {
 	return (&loader{m: m, ctx: ctx, sub: sub}).send(true)
 }
 
-// LetGo releases the state of an attempt that a stream no longer holds. With checkpoints the state is closed; without them this node keeps it
-// for the next attempt.
+// LetGo releases the state of an attempt that a stream no longer holds. If the job has checkpoints, the state is closed. Otherwise
+// this node keeps the state for the next attempt.
 func (m *States) LetGo(h *State, token uint64) {
 	h.owner.CompareAndSwap(token, 0)
 	if h.checkpoints {
@@ -232,7 +232,8 @@ func (m *States) drop(h *State) {
 // sweepEvery is how often the states that are kept between attempts are checked against the log.
 const sweepEvery = time.Second
 
-// Sweep closes the states that this node keeps between attempts, if their job is gone or the log says that they are lost or on another node.
+// Sweep closes each state that this node keeps between attempts, if the state's job is gone or the log says that the state is lost
+// or on another node.
 func (m *States) Sweep(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()

@@ -33,8 +33,8 @@ type Ready struct {
 	divided bool
 }
 
-// Cut takes the subtask's snapshot and starts the upload, provided that the checkpoint is still waiting for it (rule C4). Any
-// upload of an older checkpoint is cancelled first. An error ends the attempt.
+// Cut takes the subtask's snapshot and starts the upload, provided that the checkpoint is still waiting for this subtask (rule C4).
+// Any upload of an older checkpoint is cancelled first. An error ends the attempt.
 func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 	ended := h.uploads.EndSoon()
 	if !h.pending(r.Checkpoint) {
@@ -155,7 +155,7 @@ func (h *State) base() (base *backend.Base) {
 }
 
 // write writes a snapshot, the operator state and the in-flight records, and retries if the storage does not answer. With a base
-// and incremental checkpoints, it writes only the changes.
+// and incremental checkpoints, `write` writes only the changes.
 func (h *State) write(ctx context.Context, config *holdfastv1.CheckpointConfig, sn backend.Snapshot, base *backend.Base, r *Ready) ([]*holdfastv1.StateHandle, error) {
 	files, err := h.m.files(ctx, h.directoryID, h.subtask, config, r.Token, r.Checkpoint)
 	if err != nil {
@@ -178,7 +178,7 @@ func (h *State) write(ctx context.Context, config *holdfastv1.CheckpointConfig, 
 		func() ([]*holdfastv1.StateHandle, error) { return jobfiles.HandleOf(r.writeInFlight(ctx, files)) })
 }
 
-// checkParts refuses a backend's parts if they use a reserved format.
+// checkParts refuses a backend's parts if any part uses a reserved format.
 func checkParts(handles []*holdfastv1.StateHandle) error {
 	if len(coordinator.BackendParts(handles)) == len(handles) {
 		return nil
@@ -222,7 +222,7 @@ func uploadError(err error) *holdfastv1.Error {
 	return coordinator.Failure(reason, "the snapshot could not be written: "+err.Error())
 }
 
-// propose proposes a command, and retries until it is answered or ctx ends.
+// propose proposes a command, and retries until the command is answered or ctx ends.
 func (h *State) propose(ctx context.Context, c *internalv1.Command) *holdfastv1.Error {
 	_, _, e := h.m.node.Do(ctx, c)
 	return e
@@ -312,7 +312,7 @@ func (h *State) writeLast(ctx context.Context, sn backend.Snapshot, token uint64
 	}
 }
 
-// Upload returns the checkpoint that is being uploaded and its progress; the meter is nil if there is none.
+// Upload returns the checkpoint that is being uploaded and the upload's progress. The meter is nil if there is no upload.
 func (h *State) Upload() (checkpoint uint64, meter *storage.Meter) { return h.uploads.Running() }
 
 // Decided cancels an upload whose checkpoint no longer waits for the subtask.

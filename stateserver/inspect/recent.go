@@ -1,5 +1,5 @@
 // Package inspect holds what programs report to a node about themselves, and combines the reports of several subtasks and nodes
-// (docs/observing.md). All of it is bounded, and in memory only.
+// (docs/observing.md). All of this data is bounded in size, and is kept only in memory.
 package inspect
 
 import (
@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// jobBytes limits the size of a job's log lines, and separately the size of its samples. nodeBytes limits the total of both for
-	// all jobs.
+	// jobBytes limits the size of a job's log lines, and separately the size of the job's samples. nodeBytes limits the total of
+	// both for all jobs.
 	jobBytes, nodeBytes = 128 << 10, 16 << 20
 	// entryBytes is the approximate memory overhead of a line or a sample, in addition to its encoding.
 	entryBytes = 160

@@ -82,7 +82,7 @@ func merge(sum, m *holdfastv1.JobMetric) {
 	sum.Min, sum.Max = least, greatest
 }
 
-// Sorted returns the sums in the order of their names, with their quantiles.
+// Sorted returns the sums, sorted by name and with the quantiles filled in.
 func (s *Sums) Sorted() (all []*holdfastv1.JobMetric) {
 	for _, name := range slices.SortedFunc(maps.Keys(s.byName), func(a, b metricName) int { return slices.Compare(a[:], b[:]) }) {
 		m := s.byName[name]

@@ -33,7 +33,7 @@ type Body struct {
 	refusal error
 }
 
-// NewBody returns the body of a request. The caller must close it when the request is answered.
+// NewBody returns the body of a request. The caller must close the body when the request is answered.
 func (g *Gate) NewBody(w http.ResponseWriter, r *http.Request) *Body {
 	return &Body{claim: claim{gate: g}, request: r, raw: r.Body, control: http.NewResponseController(w)}
 }
@@ -43,9 +43,9 @@ func ElementBytes(m proto.Message) int64 {
 	return shapeOf(m.ProtoReflect().Descriptor()).largestElement
 }
 
-// Next returns the next message once there is room to decode it. `limit` is the message's maximum size in bytes. Each object in the
-// message is expected to take objectBytes. The room is held until the next call, or until Close. Next returns io.EOF after the last
-// message. Any other error is a gRPC status.
+// Next returns the next message once there is enough memory to decode that message. `limit` is the message's maximum size in bytes.
+// Each object in the message is expected to take objectBytes. The memory stays reserved until the next call, or until Close. Next
+// returns io.EOF after the last message. Any other error is a gRPC status.
 func (b *Body) Next(limit int, objectBytes int64) ([]byte, error) {
 	b.release()
 	message, err := b.next(limit, objectBytes)
@@ -127,7 +127,7 @@ func (b *Body) unreadable(err error) error {
 }
 
 // Discard reads and drops the rest of the body, within bounds. Many clients read the answer only after they have sent everything,
-// and would see a reset connection instead.
+// and without Discard they would see a reset connection instead of the answer.
 func (b *Body) Discard() {
 	waitsForContinue := b.from == nil && strings.EqualFold(b.request.Header.Get("Expect"), "100-continue")
 	if b.request.ContentLength == 0 || b.raw == nil || waitsForContinue {

@@ -18,25 +18,25 @@ import (
 
 const (
 	// aheadBytes is how many bytes a connection may read while it has calls that are neither admitted nor ended. At this limit,
-	// reading pauses. It is enough for the headers of a call and a small message.
+	// reading pauses. The limit is enough for the headers of a call and a small message.
 	aheadBytes = 128 << 10
-	// strangerPause is how long a connection without an authenticated caller stays paused at aheadBytes before it is closed. It is
-	// long enough to fetch an OIDC issuer's keys.
+	// strangerPause is how long a connection without an authenticated caller stays paused at aheadBytes before the connection is
+	// closed. The pause is long enough to fetch an OIDC issuer's keys.
 	strangerPause = 20 * time.Second
 	// knownPause is how long the connection of an authenticated caller stays paused at aheadBytes before reading resumes. The pause
 	// delays all streams on the connection.
 	knownPause = 250 * time.Millisecond
 )
 
-// Throttle returns server options that limit how much a connection reads before its calls are admitted. Without them, gRPC buffers
-// a whole flow-control window for each call, even before the handler has begun. `secure` is nil for a port without TLS.
+// Throttle returns server options that limit how much a connection reads before its calls are admitted. Without these options, gRPC
+// buffers a whole flow-control window for each call, even before the handler has begun. `secure` is nil for a port without TLS.
 func Throttle(secure credentials.TransportCredentials) []grpc.ServerOption {
 	if secure == nil {
 		secure = insecure.NewCredentials()
 	}
 	return []grpc.ServerOption{
 		grpc.Creds(throttling{secure}),
-		// A tap runs on the goroutine that reads the connection, before it reads the next frame.
+		// A tap runs on the goroutine that reads the connection, before that goroutine reads the next frame.
 		grpc.InTapHandle(func(ctx context.Context, _ *tap.Info) (context.Context, error) {
 			if p, ok := peer.FromContext(ctx); ok {
 				if a, ok := p.LocalAddr.(connAddr); ok {

@@ -1,5 +1,5 @@
 // Package intake reads the requests of clients within a bounded amount of memory. It learns the size of a message before it reads
-// the message, and estimates the decoded size before it decodes it. DESIGN.md explains the bounds.
+// the message, and estimates the decoded size before decoding the message. DESIGN.md explains the bounds.
 package intake
 
 import (
@@ -31,7 +31,7 @@ const (
 	waitLimit = 20 * time.Second
 	// readLimit bounds how long a message may take to arrive, so that a slow sender cannot hold on to its reserved memory.
 	readLimit = 2 * time.Minute
-	// largeHeap caps the heap size from which NewGate derives its limits. A larger heap does not raise them.
+	// largeHeap caps the heap size from which NewGate derives its limits. A larger heap does not raise the limits.
 	largeHeap = 2 << 30
 )
 
@@ -42,7 +42,7 @@ type Gate struct {
 	// each other.
 	bodies, expansions pool
 	maxExpansion       int64
-	// `uploads` counts the streams on which a client sends a savepoint. gRPC buffers a whole window for each of them.
+	// `uploads` counts the streams on which a client sends a savepoint. gRPC buffers a whole window for each such stream.
 	uploads    *semaphore.Weighted
 	maxUploads int64
 	waiting    atomic.Int32
@@ -138,7 +138,7 @@ type claim struct {
 	gate *Gate
 
 	mu sync.Mutex
-	// `held` is the number of reserved bytes. The functions in `releases` release them.
+	// `held` is the number of reserved bytes. The functions in `releases` release those bytes.
 	held     int64
 	releases []func()
 	// `closed` is set when the call has ended. A goroutine of the call may still be reading then.
@@ -192,7 +192,7 @@ func (g *Gate) await(ctx context.Context, from pool, n int64) (release func(), o
 }
 
 // `collect` runs the garbage collector to free the memory of past requests before that memory is reserved again. Large requests
-// produce garbage faster than a concurrent collection removes it, and Go's heap limit is only a soft limit.
+// produce garbage faster than a concurrent collection removes that garbage, and Go's heap limit is only a soft limit.
 func (g *Gate) collect(released int64) {
 	if g.garbage.Add(released) >= g.maxGarbage {
 		g.garbage.Store(0)

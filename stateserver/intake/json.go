@@ -3,8 +3,8 @@ package intake
 // maxFields exceeds the number of fields in any message. An object with more members must be a map.
 const maxFields = 64
 
-// jsonScan finds the end of a JSON object or array, and estimates how much memory its elements take. It does not check the syntax,
-// which the decoder does.
+// jsonScan finds the end of a JSON object or array, and estimates how much memory the elements take. jsonScan leaves checking the
+// syntax to the decoder.
 type jsonScan struct {
 	// objectBytes is the memory that one object takes.
 	objectBytes int64
@@ -24,7 +24,7 @@ type jsonScan struct {
 	expansion int64
 }
 
-// feed scans the next bytes and returns how many of them belong to the message. It stops when the depth exceeds maxDepth.
+// feed scans the next bytes and returns how many of those bytes belong to the message. It stops when the depth exceeds maxDepth.
 func (s *jsonScan) feed(b []byte) int {
 	for i, c := range b {
 		switch {

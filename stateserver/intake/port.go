@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Port reads the requests of a gRPC server through a gate. The server needs Stream as an interceptor, and its services must be
-// registered through Registrar.
+// Port reads the requests of a gRPC server through a gate. The server needs Stream as an interceptor, and the server's services
+// must be registered through Registrar.
 type Port struct {
 	Gate *Gate
 	// Paid is set for an in-process server, whose callers have already reserved memory for their requests.
@@ -22,7 +22,7 @@ type Port struct {
 	Identify func(ctx context.Context, method string) (context.Context, error)
 	// IsOpen reports whether anybody may call a method. Such a method takes only small messages. It may be nil.
 	IsOpen func(method string) bool
-	// LaterLimits maps duplex methods to the size limit for their messages after the first. That limit may exceed
+	// LaterLimits maps each duplex method to the size limit for every message after the first. That limit may exceed
 	// link.MaxMessageBytes.
 	LaterLimits map[string]int
 	// Received is called with each message and its size in bytes. It may be nil.
@@ -47,8 +47,8 @@ func (p *Port) identify(ctx context.Context, method string) (context.Context, er
 	return nil, err
 }
 
-// Registrar wraps the server so that the unary methods registered on it read their requests through the gate. An interceptor cannot
-// do that, because gRPC decodes the request before it calls any interceptor.
+// Registrar wraps the server so that the unary methods registered on the wrapper read their requests through the gate. An
+// interceptor cannot do that, because gRPC decodes the request before calling any interceptor.
 func (p *Port) Registrar(server *grpc.Server) *Registrar { return &Registrar{server, p} }
 
 // Registrar is a gRPC server on which services are registered.

@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// transportStream is the part of gRPC's transport stream that reads a message in two steps. gRPC's own RecvMsg buffers a whole message
-// before an interceptor or a codec learns its size.
+// transportStream is the part of gRPC's transport stream that reads a message in two steps. gRPC's own RecvMsg buffers a whole
+// message before an interceptor or a codec learns the message's size.
 type transportStream interface {
 	ReadMessageHeader(header []byte) error
 	Read(n int) (mem.BufferSlice, error)
@@ -39,14 +39,14 @@ const (
 	// `upload` is a stream of requests with one response at the end.
 	upload
 	// duplex is a stream in both directions, such as a worker's. After the first message, the stream's own protocol limits the data
-	// in flight, and its heartbeats must not wait for other callers.
+	// in flight, and the stream's heartbeats must not wait for other callers.
 	duplex
 )
 
 func (k kind) streamsRequests() bool { return k == upload || k == duplex }
 
-// maxPlainExpansion is how much a duplex stream's message may grow when decoded without needing a memory reservation. It does not
-// apply to the stream's first message. Batches of records stay below it.
+// maxPlainExpansion is how much a message on a duplex stream may grow during decoding before it needs a memory reservation. This
+// allowance does not apply to the stream's first message. Batches of records stay within the allowance.
 const maxPlainExpansion = 16 << 20
 
 // receiver reads the messages of one call. Only one goroutine at a time may call `receive`.
@@ -57,7 +57,8 @@ type receiver struct {
 	from transportStream
 	kind kind
 	open bool
-	// `limit` is the maximum size of the next message. After the first message, laterLimit replaces it if laterLimit is higher.
+	// `limit` is the maximum size of the next message. After the first message, laterLimit replaces `limit` if laterLimit is
+	// higher.
 	limit, laterLimit int
 	header            [5]byte
 	// The field `begun` is set after the first message. The field `failed` is the error that has ended the reading.
@@ -129,9 +130,9 @@ func (r *receiver) next(m proto.Message) error {
 	return r.decode(b, m)
 }
 
-// `body` reserves memory for a message and reads the message. A new call does not wait for memory, because gRPC keeps buffering its
-// bytes meanwhile. An upload may wait, since the number of uploads is bounded, and so may the stream of a worker that has been
-// accepted.
+// `body` reserves memory for a message and reads the message. A new call does not wait for memory, because gRPC keeps buffering the
+// call's bytes during a wait. An upload may wait, since the number of uploads is bounded. The stream of a worker that has been
+// accepted may wait too.
 func (r *receiver) body(size int, compressed bool) (mem.BufferSlice, error) {
 	room := size
 	if compressed {
@@ -236,8 +237,8 @@ func (r *receiver) decode(b []byte, m proto.Message) error {
 	return nil
 }
 
-// CheckSize returns the error with which a port would refuse a message for its size. An in-process caller can use it to avoid the
-// copies that sending the message would make.
+// CheckSize returns the error with which a port would refuse a message as too large. An in-process caller can use CheckSize to
+// avoid the copies that sending the message would make.
 func CheckSize(m proto.Message) error {
 	if size := proto.Size(m); size > link.MaxMessageBytes {
 		return tooLarge(m, fmt.Sprint(size), link.MaxMessageBytes)

@@ -22,7 +22,7 @@ type shape struct {
 	// `bytes` is the size of the message's struct.
 	bytes  int64
 	fields map[protowire.Number]fieldShape
-	// largestElement is the size of the largest struct that a list holds, in this message or in one within it.
+	// largestElement is the size of the largest struct that a list holds, in this message or in a nested message.
 	largestElement int64
 }
 
@@ -79,15 +79,15 @@ func newShape(d protoreflect.MessageDescriptor, seen map[protoreflect.MessageDes
 	return s
 }
 
-// decodedBytes estimates the memory that a message in the wire format takes once it is decoded, without allocating any. It returns
-// false if the bytes are not a valid message, or are nested too deeply.
+// decodedBytes estimates the memory that a message in the wire format takes once it is decoded. decodedBytes itself allocates no
+// memory. It returns false if the bytes are not a valid message, or are nested too deeply.
 func (s *shape) decodedBytes(b []byte, depth int) (total int64, ok bool) {
 	if depth > maxDepth {
 		return 0, false
 	}
 	for len(b) > 0 {
 		number, kind, tag := protowire.ConsumeTag(b)
-		if tag < 0 || kind == protowire.StartGroupType { // proto3 has no groups, and they nest without a length
+		if tag < 0 || kind == protowire.StartGroupType { // proto3 has no groups, and groups nest without a length
 			return 0, false
 		}
 		n := protowire.ConsumeFieldValue(number, kind, b[tag:])
@@ -113,8 +113,8 @@ func (s *shape) decodedBytes(b []byte, depth int) (total int64, ok bool) {
 	return total, true
 }
 
-// varints returns an upper bound on the count of numbers in a packed list. It counts them only in a long list, since every batch of
-// records has such lists.
+// varints returns an upper bound on the count of numbers in a packed list. For a short list, it returns the length in bytes. Only a
+// long list is scanned, because every batch of records has packed lists.
 func varints(b []byte) (n int64) {
 	if len(b) <= 256<<10 {
 		return int64(len(b))

@@ -23,8 +23,8 @@ type Directories struct {
 	opened map[string]*directory
 }
 
-// directory is an open directory that several callers share. A caller waits only for the directory that it needs, so that a slow or
-// unreachable server does not delay other directories.
+// directory is an open directory that several callers share. A caller waits only for the directory that the caller needs, so that a
+// slow or unreachable server does not delay other directories.
 type directory struct {
 	opened chan struct{}
 	st     storage.Storage
@@ -36,7 +36,7 @@ func NewDirectories(r *storage.Registry) *Directories {
 	return &Directories{Registry: r, opened: map[string]*directory{}}
 }
 
-// Open opens a directory for the caller, who closes it.
+// Open opens a directory. The caller must close the result.
 func (s *Directories) Open(ctx context.Context, url string) (storage.Storage, error) {
 	if s.Registry == nil {
 		return nil, fmt.Errorf("%w: directory %s: this node has no checkpoint storage", storage.ErrRefused, url)
@@ -136,16 +136,16 @@ func (f *Files) Create(ctx context.Context, name, format string, shared bool) (b
 	return &handleWriter{ctx: ctx, f: f, w: storage.CreateHandle(ctx, f.s, path, f.Threshold), h: &holdfastv1.StateHandle{Name: name, Format: format}}, nil
 }
 
-// Begin starts writing the files of the checkpoint. If it is called again, the files written so far are forgotten.
+// Begin starts writing the files of the checkpoint. If Begin is called again, the files written so far are forgotten.
 func (f *Files) Begin() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.first = ""
 }
 
-// Sees reports whether the files of an older checkpoint are visible, so that a new one can share them. Checking one file is enough,
-// because a changed mount would hide them all. If the storage does not answer, Sees returns true and leaves the error to the
-// upload.
+// Sees reports whether the files of an older checkpoint are visible, so that a new checkpoint can share those files. Checking one
+// file is enough, because a changed mount would hide all the files. If the storage does not answer, Sees returns true and leaves
+// the error to the upload.
 func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) bool {
 	for _, h := range handles {
 		if h.GetFile() != "" {

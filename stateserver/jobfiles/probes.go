@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// ProbesDir holds the files with which nodes test a directory, so that those left by a killed node can be found without searching
-// all jobs. A probe file older than probeAge counts as abandoned; that age exceeds any clock skew.
+// ProbesDir holds the files with which nodes test a directory, so that probe files left by a killed node can be found without
+// searching all jobs. A probe file older than probeAge counts as abandoned; that age exceeds any clock skew.
 const (
 	ProbesDir = "probes"
 	probeAge  = time.Hour

@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// uploadPatience is how long a write is retried while the storage does not answer, before its checkpoint is aborted.
+// uploadPatience is how long a write is retried while the storage does not answer, before the checkpoint is aborted.
 const uploadPatience = 15 * time.Second
 
-// upload is an attempt's data for a checkpoint, while it is being written to the storage and acked.
+// upload is the data of one attempt for a checkpoint, while that data is being written to the storage and acked.
 type upload struct {
 	checkpoint uint64
 	cancel     context.CancelFunc
@@ -72,7 +72,7 @@ func (p *Uploads) Running() (checkpoint uint64, meter *storage.Meter) {
 	}
 }
 
-// Decided cancels the upload if its checkpoint is no longer waiting for it. `waits` is the checkpoint that is waiting, or 0.
+// Decided cancels the upload if the upload's checkpoint is no longer waiting. `waits` is the checkpoint that is waiting, or 0.
 func (p *Uploads) Decided(waits uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,8 +121,8 @@ func (p *Uploads) giveUp() *upload {
 	return p.current
 }
 
-// WriteAgain runs the steps in order. If the storage does not answer, it retries the step for up to uploadPatience from the first
-// such failure. Files that a step has written are not written again.
+// WriteAgain runs the steps in order. If the storage does not answer, WriteAgain retries the step for up to uploadPatience from the
+// first such failure. Files that a step has written are not written again.
 func WriteAgain(ctx context.Context, steps ...func() ([]*holdfastv1.StateHandle, error)) (all []*holdfastv1.StateHandle, err error) {
 	for _, step := range steps {
 		handles, err := writePatiently(ctx, step)
@@ -155,7 +155,7 @@ func writePatiently(ctx context.Context, step func() ([]*holdfastv1.StateHandle,
 	}
 }
 
-// HandleOf returns the result of a step that writes one part, or nil if it wrote none.
+// HandleOf returns the result of a step that writes one part, or nil if the step wrote no part.
 func HandleOf(h *holdfastv1.StateHandle, err error) ([]*holdfastv1.StateHandle, error) {
 	if h == nil || err != nil {
 		return nil, err

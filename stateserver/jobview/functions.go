@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Function describes one function of a job, with the time that it takes in the subtask where it is slowest.
+// Function describes one function of a job, with the time that the function takes in its slowest subtask.
 type Function struct {
 	// Name is the uid of the operator, unless the operator runs several functions.
 	Name        string `json:"name"`

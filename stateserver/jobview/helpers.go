@@ -8,7 +8,7 @@ import (
 )
 
 // IsDeadLetterSink reports whether o is an operator that a client added to receive dead letters. Clients name such an operator
-// after its input.
+// after the operator that it reads from.
 func IsDeadLetterSink(o *holdfastv1.Operator) bool {
 	name, found := strings.CutSuffix(o.GetUid(), "-dead-letters")
 	return found && o.Sink != nil && len(o.Inputs) == 1 && (strings.HasPrefix(name, o.Inputs[0].OperatorUid) || strings.HasSuffix(name, "-own"))
@@ -36,7 +36,7 @@ func (g Graph) Operator(uid string) *holdfastv1.Operator {
 	return nil
 }
 
-// `fold` sets each chain's Shown list to its operators without the helpers.
+// `fold` sets each chain's Shown list to the chain's operators, leaving out the helpers.
 func (g Graph) fold() {
 	for _, c := range g {
 		c.Shown = slices.DeleteFunc(slices.Clone(c.Operators), g.IsHelper)

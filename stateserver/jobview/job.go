@@ -1,5 +1,5 @@
 // Package jobview derives display data from a job's description: the job's operator chains, and their throughput, load, lag and
-// watermarks. The command line, the console and the REST API all use it.
+// watermarks. The command line, the console and the REST API all use this package.
 package jobview
 
 import (
@@ -14,7 +14,7 @@ import (
 // Graph lists the chains of a job, each after its inputs.
 type Graph []*Chain
 
-// Chain is a group of operators that run in the same subtasks. Flink calls it a vertex.
+// Chain is a group of operators that run in the same subtasks. Flink calls such a group a vertex.
 type Chain struct {
 	Operators []*holdfastv1.Operator
 	Shown     []*holdfastv1.Operator // the operators, excluding helpers; never empty
@@ -57,7 +57,7 @@ func Of(d *holdfastv1.JobDescription) (g Graph) {
 	return g
 }
 
-// UID returns the uid of the chain's first operator, which also names its subtasks.
+// UID returns the uid of the chain's first operator, which also names the chain's subtasks.
 func (c *Chain) UID() string { return c.Operators[0].GetUid() }
 
 // Has reports whether an operator is in the chain.
@@ -73,8 +73,8 @@ func (g Graph) ChainOf(uid string) *Chain {
 	return nil
 }
 
-// Total returns the rate and the lag of the job's sources, and the event time of its last chains. The event time of earlier chains
-// is ignored, because an idle source may lag without holding anything back.
+// Total returns the rate and the lag of the job's sources, and the event time of the job's last chains. The event time of earlier
+// chains is ignored, because an idle source may lag without holding anything back.
 func (g Graph) Total() (f Flow) {
 	for _, c := range g {
 		if len(c.Inputs) == 0 {
@@ -88,7 +88,7 @@ func (g Graph) Total() (f Flow) {
 	return f
 }
 
-// Cause follows a value of HeldBackBy upstream from subtask to subtask, and returns the split at its end.
+// Cause follows a value of HeldBackBy upstream from subtask to subtask, and returns the split at the end of that path.
 func (g Graph) Cause(heldBackBy string) string {
 	by := map[string]string{}
 	for _, c := range g {

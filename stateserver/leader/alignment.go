@@ -6,8 +6,8 @@ import (
 )
 
 // align records the event times that a host reports for sources in alignment groups. For each source, it returns the time of the
-// slowest source in the same group. These times are not in the log; the next leader learns them from the next reports. The caller
-// holds mu.
+// slowest source in the same group. These times are not in the log; the next leader learns the times from the next reports. The
+// caller holds mu.
 func (l *Leadership) align(r *internalv1.ReportStreamsRequest) (slowest []*internalv1.SlowestSource) {
 	groupOf := func(s *internalv1.OperatorStream) watermark.Group {
 		return watermark.Group{JobID: s.JobId, Name: s.Alignment.Group}

@@ -89,7 +89,8 @@ func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapsh
 	}
 	url = storage.JoinURL(to.Files.URL(), to.Dir)
 	if len(snap.Sinks) > 0 && !snap.Moved {
-		// Never rewrite a complete manifest: restored jobs identify it by its hash, and more output may have been published since.
+		// Never rewrite a complete manifest: restored jobs identify the manifest by its hash, and more output may have been
+		// published since.
 		if whole, err := snapshots.Whole(ctx, to, snap); whole || err != nil {
 			return url, err
 		}

@@ -86,7 +86,7 @@ func exportKey(e coordinator.Export) taskKey {
 
 type taskKind string
 
-// The kinds of tasks, as the metrics name them.
+// The kinds of tasks, with the names that the metrics use.
 const (
 	exportMetadata  taskKind = "checkpoint"
 	exportSavepoint taskKind = "savepoint"
@@ -103,7 +103,7 @@ type exportTask struct {
 	next    time.Time // no try before
 	pauses  *backoff.Backoff
 	message string // the last failure that was logged
-	// `empty` is when the job's directory was first seen empty. Only deletions use it.
+	// `empty` is when the job's directory was first seen empty. Only deletions use this field.
 	empty time.Time
 	err   error // of the try that is done
 	again time.Duration
@@ -218,8 +218,8 @@ func serverOf(directory string) string {
 	return scheme + "://" + authority
 }
 
-// step starts the tasks that are due, and cancels those that the log no longer lists. The log drops a task when the task is done or
-// its checkpoint is subsumed.
+// step starts the tasks that are due, and cancels the tasks that the log no longer lists. The log drops a task when the task is
+// done or the task's checkpoint is subsumed.
 func (x *Exporter) step(ctx context.Context) {
 	var exports []coordinator.Export
 	var deletions []coordinator.Deletion
@@ -323,7 +323,7 @@ func (x *Exporter) begin(ctx context.Context, k taskKey, try func(context.Contex
 	})
 }
 
-// finished handles the end of a try. A failed task is retried after a pause, as long as the log lists it.
+// finished handles the end of a try. A failed task is retried after a pause, as long as the log lists the task.
 func (x *Exporter) finished(k taskKey) {
 	t := x.tasks[k]
 	t.cancel = nil

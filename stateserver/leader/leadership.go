@@ -26,7 +26,8 @@ const leadTick, restTick = 10 * time.Millisecond, 500 * time.Millisecond
 
 // These constants set the pause between two steps of the driver. Each step scans every job, so under constant change the leader
 // pauses long enough to spend only 1/stepShare of its time in steps. stepPause is the longest such pause. With hundreds of jobs,
-// the pause also decides how many checkpoints begin together and share their log writes, which are their main cost.
+// the pause also decides how many checkpoints begin together and share log writes. Log writes are the main cost of those
+// checkpoints.
 const (
 	stepShare = 100
 	stepPause = 6 * leadTick
@@ -44,7 +45,7 @@ type Leadership struct {
 	term   uint64         // the term in which the driver leads
 	groups watermark.Groups
 	wakeup chan struct{}
-	// `turned` receives a value when the driver starts or stops. Only the exporter reads it.
+	// `turned` receives a value when the driver starts or stops. Only the exporter reads this channel.
 	turned chan struct{}
 }
 
@@ -53,7 +54,8 @@ func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, 
 	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1), turned: make(chan struct{}, 1)}
 }
 
-// Observe accepts a host's report and returns the instructions for its streams. The result is false if this node does not lead.
+// Observe accepts a host's report and returns the instructions for that host's streams. The result is false if this node does not
+// lead.
 func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *internalv1.ReportStreamsResponse, leads bool) {
 	answer = &internalv1.ReportStreamsResponse{}
 	l.store.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -198,7 +200,7 @@ func (l *Leadership) Run(ctx context.Context) {
 func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	term := l.store.Term()
 	if err := l.store.Barrier(ctx); err != nil || l.store.Term() != term {
-		return // the barrier proves leadership only if the term is the same before and after it
+		return // the barrier proves leadership only if the term is the same before and after the barrier
 	}
 	l.setDriver(driver.New(l.cfg, l.now()), term)
 	defer l.setDriver(nil, 0)
@@ -211,7 +213,7 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 		time.Sleep(time.Until(next))
 		began := time.Now()
 		cmds, pause := l.step()
-		// A single slow step may only have waited for a CPU, so its duration says nothing about the number of jobs.
+		// A single slow step may only have waited for a CPU, so the step's duration says nothing about the number of jobs.
 		took := time.Since(began)
 		next, last = began.Add(min(stepShare*min(took, last), stepPause)), took
 		if len(cmds) > 0 {
@@ -307,8 +309,8 @@ func (l *Leadership) propose(ctx context.Context, cmds []*internalv1.Command) (a
 	return applied, true
 }
 
-// outcome waits for the result of a command, and reports whether the state machine accepted it. An error means that this leadership
-// has ended.
+// outcome waits for the result of a command, and reports whether the state machine accepted the command. An error means that this
+// leadership has ended.
 func (l *Leadership) outcome(ctx context.Context, c *internalv1.Command, p raftstore.Pending) (bool, error) {
 	r, _, err := p.Wait(ctx)
 	if errors.Is(err, raftstore.ErrOverloaded) || errors.Is(err, raftstore.ErrCommandTooLarge) {

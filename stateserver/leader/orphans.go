@@ -98,8 +98,8 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 }
 
 // unfinishedBefore returns the time before which an unfinished file of a running job counts as abandoned. `before` is that time
-// according to this node's clock. If that clock is ahead, relying on it alone would delete active uploads. The newest file gives a
-// lower bound on the storage's own clock.
+// according to this node's clock. If this node's clock is ahead, relying on `before` alone would delete active uploads. So the
+// function also uses `newest`, the time of the newest file, as a lower bound on the storage's own clock.
 func unfinishedBefore(before, newest time.Time, age time.Duration) time.Time {
 	if there := newest.Add(-age); there.Before(before) {
 		return there

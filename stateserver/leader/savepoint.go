@@ -18,7 +18,7 @@ const (
 	exportPatience = 30 * time.Second
 	// tidyTime is the timeout for deleting the leftovers of a savepoint.
 	tidyTime = 10 * time.Second
-	// tidyTerms is how many earlier terms a leader searches for incomplete copies when it writes a savepoint.
+	// tidyTerms is how many earlier terms a leader searches for incomplete copies when writing a savepoint.
 	tidyTerms = 8
 )
 

@@ -48,8 +48,8 @@ type link interface {
 }
 
 // forwarder sends commands to the current leader until each is answered. Proposals keep their order: after a change of leader, all
-// unanswered ones are resent, oldest first. The log deduplicates every command by seq, token, id or content, so sending one twice
-// does no harm.
+// unanswered ones are resent, oldest first. The log deduplicates every command by seq, token, id or content, so sending a command
+// twice does no harm.
 type forwarder struct {
 	// `open` creates a link to the leader, or returns nil while there is no leader.
 	open func(settle func(id uint64, a Answer)) (leader string, l link)
@@ -172,7 +172,7 @@ func again(a Answer) bool {
 		return false // its own context ended
 	case holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED:
 		// A command that is reported as not applied is resent, because the leader may not yet have applied the entry that enables
-		// the command. A leader that does not recognize the command will never accept it.
+		// the command. A leader that does not recognize the command will never accept the command.
 		return a.Err.Outcome == holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 	case holdfastv1.ErrorReason_ERROR_REASON_COMMAND_TOO_LARGE:
 		return false

@@ -29,7 +29,7 @@ type Config struct {
 }
 
 // Node is the interface to this node for the server's other packages. Read, Watch and WaitApplied show the state that this node has
-// applied. Do, Begin and Submit put commands into the log through the current leader. They replace the store's own proposal
+// applied. Do, Begin and Submit put commands into the log through the current leader. These three replace the store's own proposal
 // methods, which work only on the leader. Now returns the time that goes into commands.
 type Node struct {
 	*raftstore.Store
@@ -91,8 +91,8 @@ func (n *Node) Go(f func()) {
 	}()
 }
 
-// Close closes the connections to other nodes and waits for every goroutine that [Node.Go] started. It leaves the store open for
-// its owner to close.
+// Close closes the connections to other nodes and waits for every goroutine that [Node.Go] started. It leaves the store open; the
+// store's owner closes the store.
 func (n *Node) Close() {
 	n.peers.close()
 	n.records.close()
@@ -121,7 +121,7 @@ func (n *Node) Peer(id string) (internalv1.PeerServiceClient, error) {
 }
 
 // RecordsConn returns a connection to another node. The connection carries only records between subtasks, so that proposals and log
-// reads never queue behind them. It connects on first use.
+// reads never queue behind records. The connection is established on first use.
 func (n *Node) RecordsConn(id string) (grpc.ClientConnInterface, error) { return n.records.conn(id) }
 
 // Do proposes a command and waits for its answer.
@@ -202,7 +202,7 @@ const (
 	// fixed window, gRPC pings after a message to estimate a suitable size, which doubles the packets on quiet streams.
 	WindowBytes = 4 << 20
 	// WriteBytes is the size of a gRPC connection's write buffer, and so the most that one system call sends. With gRPC's default
-	// of 32 KiB, a batch of records wakes its reader many times. A connection holds the buffer only while it writes.
+	// of 32 KiB, a batch of records wakes the receiver many times. A connection holds the buffer only while writing.
 	WriteBytes = 256 << 10
 	// OpOverheadBytes is the number of bytes counted for each operation in addition to its key and value.
 	OpOverheadBytes = 6

@@ -28,8 +28,8 @@ func newPeers(dial func(context.Context, string) (net.Conn, error)) *peers {
 }
 
 // conn returns the connection to a node, and connects on first use. The reconnection backoff is short, since a node that comes back
-// may lead at once. ClientConn.ResetConnectBackoff is not an option, because it walks a map that other goroutines change, which can
-// crash the process (grpc-go pull request 9155).
+// may lead at once. ClientConn.ResetConnectBackoff is not an option, because that method walks a map that other goroutines change,
+// which can crash the process (grpc-go pull request 9155).
 func (p *peers) conn(nodeID string) (*grpc.ClientConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +56,7 @@ func (p *peers) conn(nodeID string) (*grpc.ClientConn, error) {
 	return c, nil
 }
 
-// forget closes the connections to nodes that are not in `listed`, because a gRPC client never closes one by itself.
+// forget closes the connections to nodes that are not in `listed`, because a gRPC client never closes a connection by itself.
 func (p *peers) forget(listed map[string]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

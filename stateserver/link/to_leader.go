@@ -60,7 +60,7 @@ var leaderMethods = map[string]time.Duration{
 }
 
 // ToLeader returns an interceptor for the calls that only the leader may answer. If this node leads and has applied all committed
-// entries, it answers them itself. Otherwise the interceptor forwards calls from the public port to the leader.
+// entries, this node answers those calls itself. Otherwise the interceptor forwards calls from the public port to the leader.
 func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		if leaderMethods[info.FullMethod] == 0 {
@@ -97,7 +97,7 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 }
 
 // `done` returns the final result of a call; `attempt` is the number of earlier tries. A retried RemoveNode that finds the member
-// already gone counts as a success, because an earlier try removed the member and its answer was lost.
+// already gone counts as a success, because an earlier try removed the member and that try's answer was lost.
 func done(attempt int, req, out any, err error) (any, error) {
 	r, removes := req.(*holdfastv1.RemoveNodeRequest)
 	if removes && attempt > 0 && status.Code(err) == codes.NotFound {

@@ -28,7 +28,7 @@ const (
 )
 
 // Attempt holds the output of one attempt for the sinks that the host publishes. One goroutine runs the stream's requests in order.
-// Like its spool, an Attempt belongs to one attempt on one stream (rule E5).
+// An Attempt, like the spool that it writes, belongs to one attempt on one stream (rule E5).
 type Attempt struct {
 	spools             *Spools
 	JobID, DirectoryID string
@@ -46,7 +46,7 @@ type Attempt struct {
 	// of the newest SinkAck. `broken` is set once the attempt has failed.
 	written, told uint64
 	broken        bool
-	// `cut` is the newest checkpoint that was passed to Cut, and cutTime is the data time that was passed with it.
+	// `cut` is the newest checkpoint that was passed to Cut, and cutTime is the data time that was passed in the same call.
 	cut     uint64
 	cutTime *int64
 
@@ -227,7 +227,7 @@ func (o *Attempt) answer() {
 	o.Acked(o.told)
 }
 
-// fail ends the attempt. No output is lost, because none of it has been published.
+// fail ends the attempt. No output is lost, because none of the attempt's output has been published.
 func (o *Attempt) fail(e *holdfastv1.Error) {
 	o.broken = true
 	o.log.Error("the output of an attempt cannot be kept", "err", e.Message)

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 )
 
-// Claim assigns to this node the sinks of an operator that are implemented by a program, because this node has a stream to that
-// program. It runs until ctx ends (rule K17). When Claim first sees a sink, it takes the sink over if no output is waiting.
-// Otherwise it takes over only from a publisher that has no stream to the program.
+// Claim makes this node the publisher of an operator's sinks that a program implements. The node can publish those sinks because it
+// has a stream to the program. Claim runs until ctx ends (rule K17). When Claim first sees a sink, it takes the sink over if no
+// output is waiting. Otherwise it takes over only from a publisher that has no stream to the program.
 func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
 	changes, stop := p.node.Watch("")
 	defer stop()
@@ -23,7 +23,7 @@ func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
 		p.node.Read(func(view *coordinator.View, _ *keyed.Store) { sinks = view.ProgramSinks(jobName, operatorUID) })
 		for _, d := range sinks {
 			if d.Token == 0 {
-				continue // the leader must first assign the sink and set its limit
+				continue // the leader must first assign the sink and set the sink's limit
 			}
 			if d.Problem.GetMetadata()[program.NoProgram] != "" || !seen[d.SinkID] && len(d.Units) == 0 && d.NodeID != p.node.ID() {
 				p.assignHere(ctx, d)

@@ -66,8 +66,9 @@ func choosePack(entries []*holdfastv1.OutputUnit) []*holdfastv1.OutputUnit {
 	return nil
 }
 
-// joinsPack reports whether the entry u should be packed with the entries that follow it, whose total size is `size`. A pack is
-// copied again only into a pack at least 1.5 times as large, so each byte is copied a logarithmic number of times.
+// joinsPack reports whether the entry u should be packed with the entries that follow u. `size` is the total size of those later
+// entries. A pack is copied again only into a pack at least 1.5 times as large, so each byte is copied a logarithmic number of
+// times.
 func joinsPack(u *holdfastv1.OutputUnit, size uint64) bool {
 	return u.Size <= packBytes/2 && size+u.Size <= packBytes && (u.Pack == nil || u.Size <= 2*size)
 }
@@ -105,7 +106,7 @@ func (w *publication) pack(ctx context.Context, entries []*holdfastv1.OutputUnit
 	}}})
 }
 
-// writePack writes the verified contents of the entries' units, and then their index.
+// writePack writes the verified contents of the entries' units, and then an index of those units.
 func writePack(ctx context.Context, to *bufio.Writer, from *unitStore, entries []*holdfastv1.OutputUnit) (*holdfastv1.Pack, error) {
 	var index holdfastv1.PackIndex
 	for _, e := range entries {

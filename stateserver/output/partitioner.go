@@ -33,9 +33,9 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 // from the first specification in `before` that contains the sink. A new sink gets Kafka's default. `takes` is true if the client
 // honors the partitioner property. The warnings name the sinks that keep a partitioner other than the default.
 //
-// Jobs of earlier releases lack this property: their clients used librdkafka's default, and their hosts used Kafka's default for
-// EXACTLY_ONCE. The property stays absent where omitting it gives the same partitioner, so that the processes of such a job can
-// still join it.
+// Jobs of earlier releases lack the partitioner property. For such jobs, clients used librdkafka's default partitioner, and hosts
+// used Kafka's default for EXACTLY_ONCE sinks. The property stays absent wherever that results in the same partitioner, so that the
+// processes of such a job can still join the job.
 func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf) (warnings []string) {
 	for _, o := range spec.Operators {
 		k := o.Sink

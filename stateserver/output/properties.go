@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 )
 
-// CheckProperties returns an error if a sink has properties that would prevent any host from publishing. It removes properties that
-// have no effect from the specification, and names them in the warnings. `version` is the cluster version, which matters because
-// hosts of earlier builds support fewer properties.
+// CheckProperties returns an error if a sink has properties that would prevent any host from publishing. If a property has no
+// effect, CheckProperties removes that property from the specification and names it in the warnings. `version` is the cluster
+// version, which matters because hosts of earlier builds support fewer properties.
 func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []string, e *holdfastv1.Error) {
 	var wrong []string
 	for _, o := range spec.GetOperators() {

@@ -26,13 +26,13 @@ import (
 )
 
 // A node's publishers commit the output that the state machine assigns to this process (rules E7 to E14 of docs/exactly-once.md).
-// They keep no state of their own, so another node can continue from the log and the markers.
+// Publishers keep no state of their own, so another node can continue from the log and the markers.
 
 const (
 	// publishTick is the longest interval between two checks of the running publishers against the log.
 	publishTick = time.Second
-	// publishPause is how long a publisher waits after it failed to start. It is also how often a publisher that has a problem
-	// checks whether its properties have changed.
+	// publishPause is how long a publisher waits after failing to start. publishPause is also how often a publisher that has a
+	// problem checks whether the sink's properties have changed.
 	publishPause = 5 * time.Second
 	// openUnits is the most units that are read concurrently for one Kafka cluster, database or directory.
 	openUnits = 8
@@ -104,7 +104,8 @@ func (p *Publishers) Run(ctx context.Context) {
 	}
 }
 
-// step starts publishers for new assignments, stops those whose assignment has ended, and notifies the others of changes.
+// step starts publishers for new assignments, stops each publisher whose assignment has ended, and notifies the other publishers of
+// changes.
 func (p *Publishers) step(ctx context.Context) {
 	var due []coordinator.Publication
 	p.node.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -241,7 +242,7 @@ func (w *publication) once(ctx context.Context, d coordinator.Publication) error
 	return err
 }
 
-// publish opens the sink's target and runs a publisher on it.
+// publish opens the sink's target and runs a publisher on that target.
 func (w *publication) publish(ctx context.Context, d coordinator.Publication) error {
 	policy, err := connector.PolicyOf(w.spec.GetProperties())
 	if err != nil {

@@ -36,8 +36,8 @@ type Node interface {
 
 // SpoolConfig sets the directory and the size limits of spools.
 type SpoolConfig struct {
-	// StateDir is the directory for working state. Spools use a subdirectory with a dot in its name, so that it cannot collide with
-	// a state backend's directory.
+	// StateDir is the directory for working state. Spools use a subdirectory with a dot in its name, so that the subdirectory
+	// cannot collide with a state backend's directory.
 	StateDir string
 	// Bytes limits the size of a subtask's spool. 0 means 64 MiB.
 	Bytes int64

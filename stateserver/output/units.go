@@ -24,10 +24,11 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// readAhead is how much of a pack is read at once, so that its small units do not cost a request each.
+// readAhead is how much of a pack is read at once, so that the pack's small units do not cost a request each.
 const readAhead = 4 << 20
 
-// unitStore reads the waiting units of one sink from their current locations, as recorded in the log. Only one goroutine uses it.
+// unitStore reads the waiting units of one sink from their current locations, as recorded in the log. Only one goroutine uses a
+// unitStore.
 type unitStore struct {
 	p         *Publishers
 	job, sink string
@@ -112,7 +113,7 @@ func (s *unitStore) Unpack(ctx context.Context, pack publish.Unit) (units []publ
 	return units, nil
 }
 
-// openPack reads the index of a pack into s.pack, unless it is already loaded.
+// openPack reads the index of a pack into s.pack, unless the index is already loaded.
 func (s *unitStore) openPack(ctx context.Context, base string, e *holdfastv1.OutputUnit) error {
 	if s.pack != nil && s.pack.entry == e {
 		return nil
@@ -204,7 +205,7 @@ func (s *unitStore) open(ctx context.Context, base string, c *holdfastv1.Content
 	return releasingReader{r, release}, nil
 }
 
-// releasingReader calls its function `release` when it is closed.
+// releasingReader is a reader whose Close method calls `release`.
 type releasingReader struct {
 	io.ReadCloser
 	release func()

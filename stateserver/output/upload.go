@@ -160,7 +160,7 @@ type outputPart struct {
 	last    bool
 }
 
-// splitOutputs distributes units over as many commands as they need, like jobfiles.SplitHandles.
+// splitOutputs distributes units over as many commands as necessary, like jobfiles.SplitHandles.
 func splitOutputs(outputs []*internalv1.SinkOutputHandle) []outputPart {
 	records := map[string]uint64{}
 	var contents []*holdfastv1.StateHandle

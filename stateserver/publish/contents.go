@@ -14,7 +14,7 @@ type Opener interface {
 	Open(ctx context.Context, u Unit) (io.ReadCloser, error)
 }
 
-// contentsError reports a unit whose contents cannot be read, or differ from those that were acknowledged.
+// contentsError reports a unit whose contents cannot be read, or differ from the contents that were acknowledged.
 type contentsError struct {
 	unit    uint64
 	damaged bool
@@ -37,7 +37,7 @@ func Copy(ctx context.Context, w io.Writer, from Opener, u Unit) error {
 	})
 }
 
-// readChecked passes the contents of a unit to `read`, and then verifies their size and hash.
+// readChecked passes the contents of a unit to `read`, and then verifies the size and hash of the contents.
 func readChecked(ctx context.Context, from Opener, u Unit, read func(io.Reader) error) error {
 	d := &digest{hash: sha256.New(), parts: u.Parts}
 	if u.Size > 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// Hook is called at each crash point that a publisher reaches. If it returns an error, [Run] ends at once, as if the process had died there.
-// It is for tests within one process.
+// Hook is called at each crash point that a publisher reaches. If the hook returns an error, [Run] ends at once, as if the process
+// had died there. Hooks are for tests within one process.
 type Hook func(context.Context, crashpoint.Point) error
 
 // ErrKilled wraps the error of a hook. A target does no cleanup after this error.

@@ -155,8 +155,8 @@ func closed(s Sequence, m Marker) (decision, string) {
 	return decision{deed: recordClosed}, why
 }
 
-// `lost` chooses the action when there is no marker (E13). It needs the leader's state, read after this publisher took its producer
-// epoch, because only that state reflects all earlier commits. This node's applied state may be older.
+// `lost` chooses the action when there is no marker (E13). The choice needs the leader's state, which must be read after this
+// publisher has taken its producer epoch. Only that state reflects all earlier commits. This node's applied state may be older.
 func lost(s Sequence, confirmed bool) (decision, string) {
 	if !confirmed {
 		return decision{deed: confirm}, ""
@@ -186,5 +186,5 @@ func answered(s Sequence, f Found) (Marker, bool) {
 }
 
 // beginsAnew reports whether a sink that has no marker is new, as opposed to having lost its marker (E13). A sink that was taken
-// over from another job is not treated as new if its history is unknown.
+// over from another job is not treated as new if that sink's history is unknown.
 func beginsAnew(s Sequence) bool { return !s.Opened && s.Published == 0 }

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// keptInMemory is how many bytes of output [Output.Verify] caches in memory, so that the commit need not read them again.
+// keptInMemory is how many bytes of output [Output.Verify] caches in memory, so that the commit need not read that output again.
 const keptInMemory = 4 << 20
 
 // Output is the content of one commit: consecutive units, which can be read any number of times.
@@ -23,7 +23,8 @@ type Output struct {
 	Units []Unit
 	// Last is set if the job has finished and no output follows.
 	Last bool
-	// DroppedFields is the number of fields that the target left out because they have no column. The target sets it.
+	// DroppedFields is the number of fields that the target left out because the target has no column for them. The target sets
+	// DroppedFields.
 	DroppedFields uint64
 
 	from      Opener
@@ -51,7 +52,8 @@ type Batch struct {
 	index uint64 // the index of the first record in the whole output
 }
 
-// Row is one record. A null key or value is nil. The row's bytes stay valid, but retaining them keeps their whole batch in memory.
+// Row is one record. A null key or value is nil. The row's bytes stay valid, but retaining those bytes keeps the row's whole batch
+// in memory.
 type Row struct {
 	// Unit is the checkpoint ID. Record is the record's number in that checkpoint's output, counted from 1.
 	Unit, Record uint64
@@ -59,7 +61,7 @@ type Row struct {
 	TimestampMs  int64
 	// Index is the record's position in the whole output, counted from 0.
 	Index uint64
-	// Stamp is set for a provisional row of an upsert sink, and for its withdrawal. See [stamp.Row].
+	// Stamp is set for a provisional row of an upsert sink, and for the withdrawal of such a row. See [stamp.Row].
 	Stamp []byte
 }
 

@@ -11,8 +11,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Problem is a failure that a target has explained for users. Its message stays the same while the cause does, and quotes no value
-// of a row. A command in the message uses the placeholders JOB and SINK, which job descriptions replace with the real names.
+// Problem is a failure that a target has explained for users. The message stays the same as long as the cause is unchanged, and
+// never quotes a value from a row. A command in the message uses the placeholders JOB and SINK, which job descriptions replace with
+// the real names.
 type Problem struct {
 	Message  string
 	Metadata map[string]string

@@ -64,7 +64,8 @@ func (o *Output) Reject(r Row, reason string) (keep bool, err error) {
 	return t.Action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER, nil
 }
 
-// ForgetRejections clears the recorded rejections. A target calls it after undoing its writes, before writing the output again.
+// ForgetRejections clears the recorded rejections. A target calls ForgetRejections after undoing its writes, before writing the
+// output again.
 func (o *Output) ForgetRejections() { clear(o.rejected) }
 
 // Rejected returns the problem to report when a sink stops at the row r.

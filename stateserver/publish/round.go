@@ -53,8 +53,8 @@ func (p *publisher) round(ctx context.Context) (next nextRound, err error) {
 	return p.act(ctx, s, f)
 }
 
-// takeAhead returns the marker that was read in advance (`p.ahead`), and clears it. The second result is true only if that marker
-// leads to publishing or resting, because any other decision needs a freshly read marker.
+// takeAhead returns the marker that was read in advance (`p.ahead`), and clears `p.ahead`. The second result is true only if that
+// marker leads to publishing or resting, because any other decision needs a freshly read marker.
 func (p *publisher) takeAhead(s Sequence) (Found, bool) {
 	f := p.ahead
 	p.ahead = nil

@@ -25,7 +25,7 @@ const (
 // Run publishes the output of a sink as it arrives, until the context ends, the assignment ends or the sink is finished. It returns the
 // context's error, or nil if the assignment has ended.
 //
-// Any number of Run calls with the same `id` may run at once, on any nodes. They slow each other down, but do no harm.
+// Any number of Run calls with the same `id` may run at once, on any nodes. Such calls slow each other down, but do no harm.
 func Run(ctx context.Context, id string, target Target, s Sink, policy Policy, log *slog.Logger) error {
 	p := &publisher{id: id, target: target, sink: s, tolerance: tolerance{Policy: policy}, log: log.With("sink", id), wait: backoff.New(firstWait, longestWait)}
 	switch err := p.run(ctx); {
@@ -55,8 +55,8 @@ type publisher struct {
 	// `answered` is set once this assignment has recorded a problem, or the absence of one.
 	answered bool
 	problem  *holdfastv1.Error
-	// `untold` is set if the problem in the log may differ from this publisher's problem, because recording the problem failed, or
-	// because recording a published unit may have cleared it.
+	// `untold` is set if the problem in the log may differ from this publisher's problem. That happens if recording the problem
+	// failed, or if recording a published unit may have cleared the problem in the log.
 	untold bool
 	// `done` and `opened` hold the progress that this assignment has recorded. This node may not have applied that progress yet.
 	done   uint64

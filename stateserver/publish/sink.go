@@ -17,7 +17,7 @@ var ErrNotCurrent = errors.New("the sink is assigned to another publisher, or ha
 type Unit struct {
 	ID   uint64 // the checkpoint
 	Prev uint64 // the previous unit, or 0 for the first
-	// Records and Size (in bytes) describe the contents, and Hash is their SHA-256.
+	// Records and Size (in bytes) describe the contents, and Hash is the SHA-256 of the contents.
 	Records, Size uint64
 	Hash          [32]byte
 	// SequenceHash is the hash of the previous unit's SequenceHash, ID and Hash. The marker stores this hash.
@@ -25,7 +25,7 @@ type Unit struct {
 	// Parts lists the sizes of the subtasks' parts, if the unit has several. Hash is then computed over the parts' hashes (rule
 	// K1).
 	Parts []uint64
-	// Packed is set if this entry stands for all units after Prev up to ID. [Sink.Unpack] lists them (rule K6).
+	// Packed is set if this entry stands for all units after Prev up to ID. [Sink.Unpack] lists those units (rule K6).
 	Packed bool
 	// Watermark is the data time at the cut, if there is one, and Completed is when the checkpoint completed. Both are set only for
 	// gathered sinks, which combine the output of all subtasks.
@@ -35,12 +35,12 @@ type Unit struct {
 	InFlight bool
 }
 
-// Sequence lists the units of a sink id that may be published, as the log records them.
+// Sequence lists the units of a sink id that may be published, according to the log.
 type Sequence struct {
 	// Opened is set once the initial marker has been written.
 	Opened bool
-	// OpenedUnknown is set if another cluster may have opened the sink and published to it. Finding the initial marker then does
-	// not prove that nothing was published.
+	// OpenedUnknown is set if another cluster may have opened the sink and published to the sink. Finding the initial marker then
+	// does not prove that nothing was published.
 	OpenedUnknown bool
 	// Published is the newest unit that is known to be in the target, or 0.
 	Published uint64
@@ -51,12 +51,13 @@ type Sequence struct {
 	// Discarded lists, by unit, the records that the user has discarded. They are counted from 1, and are not published.
 	Discarded map[uint64][]uint64
 	// MarkerTopics lists every topic that has been first in the sink's topic list. The marker may be stored on partition 0 of any
-	// of them.
+	// of these topics.
 	MarkerTopics []string
 	// Border is the last checkpoint whose output is published, for a sink that was taken over from another job. It is 0 for other
 	// sinks.
 	Border uint64
-	// Close is set if a sink that was taken over from another job must get a closing marker once it is published up to Border.
+	// Close is set if a sink that was taken over from another job must get a closing marker once the sink is published up to
+	// Border.
 	Close bool
 	// Resolved is the unit that the marker must name, as decided by the user. It is nil if the user has made no decision.
 	Resolved *uint64
@@ -100,10 +101,10 @@ func (s Sequence) unit(id uint64) (Unit, bool) {
 	return Unit{}, false
 }
 
-// Sink is one assignment of one sink id: it supplies the output to publish, and records the results. Its proposals carry the
-// assignment's token. A proposal returns once its log entry is applied. It returns ErrNotCurrent if the token was refused.
+// Sink is one assignment of one sink id: it supplies the output to publish, and records the results. The Sink's proposals carry the
+// assignment's token. A proposal returns once its log entry is applied. A proposal returns ErrNotCurrent if the token was refused.
 type Sink interface {
-	// Sequence returns the sequence as this node has applied it, or false if the assignment has ended.
+	// Sequence returns the sequence according to the log entries that this node has applied, or false if the assignment has ended.
 	Sequence() (Sequence, bool)
 	// Confirmed is like Sequence, but first waits until this node has caught up with the leader. It fails if no leader can be
 	// asked.

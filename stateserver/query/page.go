@@ -57,7 +57,7 @@ func (p *page) fill(ctx context.Context, token string) error {
 }
 
 // add adds a stored row to the page. The rows of a divided list or map are joined, up to the end of the page. A divided value is
-// read whole when its head row is reached, because its parts cannot be decoded separately.
+// read whole when its head row is reached, because the value's parts cannot be decoded separately.
 func (p *page) add(ctx context.Context, row *internalv1.StateRow) error {
 	p.rowsLeft--
 	p.bytesLeft -= len(row.Key) + len(row.Value) + rowOverheadBytes
@@ -85,7 +85,7 @@ func (p *page) add(ctx context.Context, row *internalv1.StateRow) error {
 }
 
 // tokenVersion and tokenHeader are the format version and the header size of a page token. A token contains the version, the order
-// of the keys, and the key group and key of the last row. It names no subtask, so it survives a rescale (rule F18).
+// of the keys, and the key group and key of the last row. A token names no subtask, so it stays valid after a rescale (rule F18).
 const tokenVersion, tokenHeader = 2, 9
 
 // orderOf returns a number that identifies the order of a state's keys. States with the same key order get the same number.

@@ -23,7 +23,7 @@ const (
 	parallelReads = 16
 	// holderWait is how long to wait for an answer from a node that holds a checkpoint's files.
 	holderWait = time.Second
-	// rowOverheadBytes is the size of a row in a message without its key and value.
+	// rowOverheadBytes is the size of a row in a message, not counting the row's key and value.
 	rowOverheadBytes = 16
 )
 
@@ -114,7 +114,7 @@ func (r *Reader) Page(ctx context.Context, st coordinator.SubtaskRange, at keyed
 	return a.Rows, keyedstate.Cursor{KeyGroup: a.NextKeyGroup, AfterKey: a.NextAfterKey != nil, Key: a.NextAfterKey}, a.Done, nil
 }
 
-// read fills in the request q for a subtask, and sends it to the right node.
+// read fills in the request q for a subtask, and sends the request to the right node.
 func (r *Reader) read(ctx context.Context, st coordinator.SubtaskRange, q *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	q.SubtaskId, q.StateId, q.CheckpointId = st.ID, r.Source.StateID, r.Source.CheckpointID
 	q.Query, q.WithExpired = r.query, r.withExpired

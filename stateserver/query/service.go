@@ -21,8 +21,8 @@ const (
 	// maxQueries is how many queries a node works on at a time. Any further query waits for up to turnWait.
 	maxQueries = 64
 	turnWait   = 2 * time.Second
-	// queryTimeout is how long a node works on a query before it returns an error. Clients wait ten seconds, so they still receive
-	// the error and learn the cause of the delay.
+	// queryTimeout is how long a node works on a query before returning an error. Clients wait ten seconds, so clients still
+	// receive the error and learn the cause of the delay.
 	queryTimeout = 8 * time.Second
 )
 
@@ -108,7 +108,7 @@ func onNewest(ctx context.Context, find func() (coordinator.QueriedState, error)
 }
 
 // checkKeyType refuses a query whose key type differs from `has`, the operator's key type. The types string, bytes and json count
-// as equal, because clients differ in which of them they declare for text.
+// as equal, because clients differ in which of these types they declare for text.
 func checkKeyType(r request, has string) error {
 	isText := func(t string) bool { return t == "string" || t == "bytes" || t == "json" }
 	asked := r.GetKeyType()

@@ -106,7 +106,7 @@ func AsJSON(value any) (*structpb.Value, error) {
 	return structpb.NewValue(keepDigits(tree))
 }
 
-// keepDigits converts integers to strings wherever a float64 might round them.
+// keepDigits converts integers to strings wherever conversion to a float64 might round an integer.
 func keepDigits(tree any) any {
 	switch v := tree.(type) {
 	case []any:

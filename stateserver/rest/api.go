@@ -20,7 +20,7 @@ import (
 
 const (
 	descriptionPath = "/api/openapi.json"
-	// operationsPath is the path prefix of operations. The operation ID that follows it contains a slash.
+	// operationsPath is the path prefix of operations. The operation ID that follows the prefix contains a slash.
 	operationsPath = "/api/v1/operations/"
 )
 

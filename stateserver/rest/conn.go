@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/intake"
 )
 
-// checkedConn is the gateway's connection to the node. It validates each request's query parameters, because only here do the
-// generated handlers expose the request as a message.
+// checkedConn is the gateway's connection to the node. It validates each request's query parameters, because the connection is the
+// only place where the generated handlers expose the request as a message.
 type checkedConn struct{ grpc.ClientConnInterface }
 
 // Invoke implements [grpc.ClientConnInterface].
@@ -75,8 +75,8 @@ func withQuery(ctx context.Context, query url.Values) context.Context {
 	return context.WithValue(ctx, queryKey{}, query)
 }
 
-// checkQuery refuses a query parameter that is not a field of the request. The gateway would ignore it, so a misspelled
-// state.checkpoint_id would read live state.
+// checkQuery refuses a query parameter that is not a field of the request. The gateway would ignore such a parameter, so a
+// misspelled state.checkpoint_id would read live state.
 func checkQuery(ctx context.Context, request any) error {
 	query, _ := ctx.Value(queryKey{}).(url.Values)
 	m, ok := request.(proto.Message)

@@ -1,5 +1,5 @@
 // Package rest serves a node's rest-listen port: the public services as JSON below /api/, and Flink's REST API at all other paths.
-// It is a gRPC client of its own node, which checks permissions and forwards to the leader. See DESIGN.md.
+// The package is a gRPC client of that same node, which checks permissions and forwards to the leader. See DESIGN.md.
 package rest
 
 import (
@@ -50,7 +50,7 @@ type port struct {
 	own, flink api
 }
 
-// `draining` is a response writer that discards the rest of the request body before it sends an error, so that the client can read
+// `draining` is a response writer that discards the rest of the request body before sending an error, so that the client can read
 // the response.
 type draining struct {
 	http.ResponseWriter

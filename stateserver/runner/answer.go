@@ -176,7 +176,7 @@ func (a *answerReader) output(o *simplev1.Output) (err error) {
 	return err
 }
 
-// checkKeys checks that the keys of an output suit the keyed inputs that read it.
+// checkKeys checks that the keys of an output suit the keyed inputs that read that output.
 func (a *answerReader) checkKeys(keys cells, u *use) {
 	for _, typ := range u.keyTypes {
 		size := int32(keyBytes[typ])

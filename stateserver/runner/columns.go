@@ -90,7 +90,7 @@ func (c *checker) size(what string, value []byte, bytes int) {
 	}
 }
 
-// `elements` splits a list or a map into its elements, and checks that its values have the given size.
+// `elements` splits a list or a map into its elements, and checks that the values have the given size.
 func (c *checker) elements(list []byte, isMap bool, bytes int) (all [][]byte) {
 	for len(list) > 0 && c.err == nil {
 		e, rest, err := statevalue.NextElement(list, false)

@@ -43,7 +43,7 @@ func (l link) Submitted(err error) {
 }
 
 // AttachFailed implements job.Embedder. It ends the session if err means that this node is unavailable. Once a host has accepted a
-// slot, it does nothing, because the slots then report such problems themselves.
+// slot, AttachFailed does nothing, because the slots then report such problems themselves.
 func (l link) AttachFailed(err error) {
 	if !l.welcomed.Load() {
 		l.leaveFor(err)

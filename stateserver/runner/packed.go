@@ -13,8 +13,8 @@ import (
 // These are field numbers from simple.proto.
 const lengthsField, keyIndexesField protowire.Number = 2, 9
 
-// packer encodes the lengths and key indexes of a call, because the protobuf library would compute their size twice before writing
-// them. The encoded columns become unknown fields of their messages, which gives the same bytes on the wire.
+// packer encodes the lengths and key indexes of a call, because the protobuf library would compute the size of these columns twice
+// before writing them. The encoded columns become unknown fields of the enclosing messages, which gives the same bytes on the wire.
 type packer struct{ fields, numbers []byte }
 
 // reset prepares the packer for the next call.

@@ -59,7 +59,7 @@ type use struct {
 	keyTypes      []string
 	kafka, custom bool
 	// `takers` lists the uids of the steps that the output's values reach. `kept` is set if the node may inspect the values or
-	// store them beyond the current round.
+	// store the values beyond the current round.
 	takers []string
 	kept   bool
 }
@@ -150,7 +150,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 		from.File, from.FileText = cmp.Or(variables[config.FileVariable], config.FileVariable), []byte(file)
 	}
 	for name, value := range variables {
-		if len(name) <= maxName { // longer names cannot be keys, and suggesting a correction for them is slow
+		if len(name) <= maxName { // longer names cannot be keys, and suggesting a correction for such a name is slow
 			from.Environ = append(from.Environ, name+"="+value)
 		}
 	}
@@ -261,7 +261,7 @@ func (b *planner) noteTaker(u *use, in *simplev1.Input, s *simplev1.Step, uid st
 	w := s.GetWindow()
 	passesOn := s.GetFunction() != nil && !s.GetFunction().GetSink() && !s.GetFunction().GetTimers() // records may wait for timers
 	u.takers, u.kept = append(u.takers, uid), u.kept || !passesOn && (w == nil || w.Fold == nil && w.GetAccumulatorType() == "")
-	// A window passes its input on as late records, and with accumulators also in its results.
+	// A window passes its input values on as late records. A window with accumulators also passes them on in its results.
 	from := b.plan.GetSteps()[in.GetStep()]
 	if from.GetWindow() == nil || in.GetOutput() == 0 && from.GetWindow().GetAccumulatorType() == "" {
 		return

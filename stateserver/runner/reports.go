@@ -11,7 +11,7 @@ import (
 // reportEvery is how often a program is asked for a report.
 const reportEvery = time.Second
 
-// `reports` routes the reports of a program. The session's mu guards it.
+// `reports` routes the reports of a program. The session's mu guards this struct.
 type reports struct {
 	// `wanted` is set if the program sends reports. `asked` is set while the session waits for a report.
 	wanted, asked bool
@@ -29,7 +29,7 @@ func (x *session) askForReport() {
 	}
 }
 
-// `reported` passes a report on to the slots, whose heartbeats carry it to their hosts.
+// `reported` passes a report on to the slots. Each slot's heartbeat carries the report to that slot's host.
 func (x *session) reported(r *simplev1.Report) {
 	byInstance := map[uint32][]*simplev1.FunctionReport{}
 	for _, f := range r.GetFunctions() {

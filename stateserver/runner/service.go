@@ -1,5 +1,5 @@
-// Package runner is the node's side of the simple mode (docs/simple-mode.md): it builds the job of a plan with the Go engine, runs
-// it inside the node, and calls the program to run the program's functions. DESIGN.md explains the design.
+// Package runner is the node's side of the simple mode (docs/simple-mode.md). The runner builds a job from a plan with the Go
+// engine, runs the job inside the node, and calls the program to run the program's functions. DESIGN.md explains the design.
 package runner
 
 import (
@@ -44,7 +44,7 @@ type Node interface {
 
 // Config holds the runner's settings.
 type Config struct {
-	// Node returns the node. It is called for each stream, because the service is created before its node.
+	// Node returns the node. The function is called for each stream, because the service is created before its node.
 	Node func() Node
 	// Memory is the budget that is charged for working copies and answers. If it is nil, there is no limit.
 	Memory *budget.Budget
@@ -63,8 +63,8 @@ type Service struct {
 // New creates the service.
 func New(cfg Config) *Service { return &Service{cfg: cfg} }
 
-// planTimeout is how long a stream may take to send its plan. endTimeout is how long the program may take to accept its last
-// message.
+// planTimeout is how long a stream may take to send its plan. endTimeout is how long the program may take to accept the stream's
+// last message.
 const planTimeout, endTimeout = 10 * time.Second, 5 * time.Second
 
 // Run implements [simplev1.SimpleServiceServer].
@@ -142,7 +142,7 @@ type refusal struct{ error }
 // Unwrap returns the underlying error, for errors.Is and errors.As.
 func (r refusal) Unwrap() error { return r.error }
 
-// endOf converts the error that a job returned into the End message for its program.
+// endOf converts the error that a job returned into the End message for the job's program.
 func endOf(err error) *simplev1.End {
 	if err == nil {
 		return &simplev1.End{JobStatus: "FINISHED"}

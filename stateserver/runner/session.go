@@ -154,7 +154,8 @@ func (x *session) answered(a *simplev1.Answer) {
 	}
 }
 
-// `charge` charges an arriving answer to the memory budget, at twice its size to cover the data built from it. The caller holds mu.
+// `charge` charges an arriving answer to the memory budget, at twice the answer's size to cover the data that is built from the
+// answer. The caller holds mu.
 func (x *session) charge(c *openCall) {
 	if c.memory == nil && c.err == nil && c.bytes >= chargedBytes {
 		c.memory = x.cfg.Memory.Open(c.job, budget.Answers)
@@ -225,7 +226,7 @@ func (x *session) sendLocked(m *simplev1.RunResponse) {
 	}
 }
 
-// beat sends a heartbeat if its content has changed, or if `always` is set.
+// beat sends a heartbeat if the heartbeat's content has changed, or if `always` is set.
 func (x *session) beat(always bool) {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -332,8 +333,8 @@ func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// `ticket` is the state that a process carries from one stream to the next. It grants no permission, because a client of the full
-// protocol can send all of it anyway.
+// `ticket` is the state that a process carries from one stream to the next. A ticket grants no permission, because a client of the
+// full protocol can send all of the same information anyway.
 type ticket struct {
 	stage   byte
 	process string

@@ -42,7 +42,7 @@ func (b *planner) sink(step rounds.Step, s *simplev1.Step, arguments []chain.Inp
 	return nil
 }
 
-// connectorSink returns the sink of the operator with the given uid. Its properties are validated with the submission.
+// connectorSink returns the sink of the operator with the given uid. The sink's properties are validated with the submission.
 func connectorSink(c *simplev1.ConnectorSink, uid string) sink.Sink {
 	s := chain.ConnectorSink{Connector: c.GetConnector(), Target: c.GetTarget(), Properties: c.GetProperties()}
 	if traits.OfNamedSink(s.Connector).GetInProgram() {

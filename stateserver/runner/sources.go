@@ -62,14 +62,14 @@ func sourceSpec(c *simplev1.ConnectorSource) connector.Spec {
 	return connector.Spec{Connector: c.GetConnector(), Topics: c.GetPaths(), Properties: c.GetProperties(), RowType: c.GetRowType()}
 }
 
-// `ordered` wraps a source for which the program has set watermarks. By setting them, the program promises that the records are
-// ordered by time, so the source does not hold event time back.
+// `ordered` wraps a source for which the program has set watermarks. By setting watermarks, the program promises that the records
+// are ordered by time, so the source does not hold event time back.
 type ordered struct{ source.Stateful }
 
 // HoldsTime implements source.Stateful.
 func (ordered) HoldsTime() bool { return false }
 
-// withTimestamps reports whether a step is a source whose functions get its timestamps.
+// withTimestamps reports whether a step is a source whose functions get the source's timestamps.
 func withTimestamps(s *simplev1.Step) bool {
 	return s.GetKafkaSource().GetWithTimestamps() || s.GetConnectorSource().GetWithTimestamps() || s.GetProgramSource().GetWithTimestamps()
 }

@@ -121,8 +121,8 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 	return []*stream{b.graph.Final(step, in, provisional.Wait{Longest: d.of("longest_wait_ms", f.GetLongestWaitMs())})}, d.err
 }
 
-// keepProvisionalValues marks the inputs of the window step s as `kept` if their records may be provisional. The window may store
-// such values, so they must not be references (rule S20).
+// keepProvisionalValues marks the inputs of the window step s as `kept` if the records of those inputs may be provisional. The
+// window may store such values, so the values must not be references (rule S20).
 func (b *planner) keepProvisionalValues(s *simplev1.Step, in *keyed) {
 	if !in.Base.MayBeProvisional() {
 		return

@@ -35,7 +35,7 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 			continue
 		}
 		if r.CheckDefinition(spec.Operators[i]) != nil {
-			continue // its keyed state is not restored
+			continue // the operator's keyed state is not restored
 		}
 		restored, e := checkOperator(o, spec.Operators[i], allow, cluster)
 		if e == nil && restored {
@@ -52,12 +52,12 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 }
 
 // CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot stores under the same uid. A job
-// with such an operator was admitted only because it asked to drop the old state, so that state must not be restored.
+// with such an operator was admitted only because the job asked to drop the old state, so that state must not be restored.
 func (r *Reader) CheckDefinition(now *holdfastv1.Operator) *holdfastv1.Error {
 	return jobspec.CheckDefinition(r.Operator(now.GetUid()).GetOperator(), now)
 }
 
-// keyTypeOf returns the key type of an operator's state, or "" if it is unknown.
+// keyTypeOf returns the key type of an operator's state, or "" if the type is unknown.
 func keyTypeOf(o *holdfastv1.OperatorSnapshot) string {
 	return cmp.Or(jobspec.KeyType(o.GetOperator()), o.GetKeyType())
 }
@@ -110,7 +110,7 @@ func nonRestored(what string, kv ...string) *holdfastv1.Error {
 		what+"; keep it in the program, or leave its state behind with --allow-non-restored-state (execution.state-recovery.ignore-unclaimed-state)", kv...)
 }
 
-// checkOperator checks an operator against its snapshot, and reports whether its keyed state is restored.
+// checkOperator checks an operator against its snapshot, and reports whether the operator's keyed state is restored.
 func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool, cluster uint32) (restored bool, e *holdfastv1.Error) {
 	uid := now.Uid
 	if e := checkOperatorStates(old, now, allow, cluster); e != nil {
@@ -130,8 +130,8 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 			}
 			restored = true
 		case now.Definition != nil && old.Operator.GetDefinition() != nil && d.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS:
-			// The job may omit these timers. Its windows are unchanged, so the timers either served early results or were declared,
-			// but never used, by the client that took the snapshot.
+			// The job may omit these timers. The operator's windows are unchanged, so there are only two cases: the timers served
+			// early results, or the client that took the snapshot declared the timers but never used them.
 		case d.GetName() == coordinator.WaitingForTimers && !coordinator.HasOwnTimers(now):
 			// This state belongs to the timers, which are checked separately.
 		case !allow && hasState(old):
@@ -162,8 +162,8 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("operator %q %s", now.Uid, what), "operator_uid", now.Uid)
 }
 
-// HashedOperators returns the snapshot's operators, except for stateful ones that are co-partitioned with a source. For those, the
-// max parallelism in the snapshot is merely the source's partition count.
+// HashedOperators returns the snapshot's operators, except for stateful ones that are co-partitioned with a source. For those
+// operators, the max parallelism in the snapshot is merely the source's partition count.
 func (r *Reader) HashedOperators() (operators []*holdfastv1.Operator) {
 	for _, o := range r.snap.Metadata.Operators {
 		if len(o.Operator.GetStates()) == 0 || !r.ByPartition(o.Operator.GetUid()) {
@@ -194,7 +194,7 @@ func (r *Reader) CheckFiles(ctx context.Context) error {
 	return checkFiles(ctx, r.files, r.snap.Metadata)
 }
 
-// checkFiles looks for the files of a manifest in the directory that its paths are relative to.
+// checkFiles looks for the files of a manifest in the directory that the manifest's paths are relative to.
 func checkFiles(ctx context.Context, s storage.Storage, m *holdfastv1.CheckpointMetadata) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(2 * storage.DefaultWorkers)

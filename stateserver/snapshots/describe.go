@@ -185,7 +185,7 @@ func (r *Reader) header(ctx context.Context, f *holdfastv1.SnapshotFile) (*holdf
 	return c.Header(), c.Close()
 }
 
-// Verify reads every file of the snapshot and checks it against the manifest.
+// Verify reads every file of the snapshot and checks each file against the manifest.
 func (r *Reader) Verify(ctx context.Context) (metadata.Report, error) {
 	return metadata.Verify(ctx, r.snap.Files, r.snap.Dir, r.snap.Metadata)
 }

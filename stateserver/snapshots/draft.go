@@ -60,7 +60,7 @@ const (
 	draftInline   = 20 << 10 // the default of execution.checkpointing.data-inline-threshold
 )
 
-// draftBytes is how many bytes of entries a draft sorts in memory before it spills them to a file.
+// draftBytes is how many bytes of entries a draft sorts in memory before spilling the entries to a file.
 const draftBytes = 16 << 20
 
 // draftOperator is an operator of a draft.
@@ -131,8 +131,8 @@ func (d *Draft) find(uid string) *draftOperator {
 	return nil
 }
 
-// Change applies c to an operator of the savepoint. The caller must have validated the descriptors in c. Change returns the reason
-// if it refuses the change, and "" otherwise.
+// Change applies c to an operator of the savepoint. The caller must have validated the descriptors in c. If the change is refused,
+// Change returns the reason. Otherwise it returns "".
 func (d *Draft) Change(c *holdfastv1.OperatorChange) string {
 	o := d.find(c.OperatorUid)
 	if c.Removed {
@@ -374,8 +374,8 @@ func (d *Draft) move() error {
 	return errors.Join(err, all.close())
 }
 
-// regroup handles the operators whose number of key groups changes. It reads their states from the base snapshot and adds them to
-// the draft, as if a program had sent them.
+// regroup handles the operators whose number of key groups changes. It reads those operators' states from the base snapshot and
+// adds the states to the draft, as if a program had sent the states.
 func (d *Draft) regroup(ctx context.Context) error {
 	for _, o := range d.operators {
 		if o == nil || o.base == nil || o.groups == 0 {
@@ -466,7 +466,7 @@ func (d *Draft) writeKeyed(ctx context.Context, w io.Writer, o *draftOperator) e
 	return c.Close()
 }
 
-// writeSent writes the sorted entries of an operator, merging those with the same key.
+// writeSent writes the sorted entries of an operator, merging entries that have the same key.
 func (d *Draft) writeSent(ctx context.Context, c *canonical.Writer, o *draftOperator, places map[int]int) error {
 	if err := d.sorted.restart(); err != nil {
 		return err

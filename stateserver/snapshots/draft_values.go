@@ -140,7 +140,7 @@ func (s *draftState) dealt(uid string, subtasks int) ([][]byte, error) {
 	return out, nil
 }
 
-// writeUnkeyed writes o's operator states, both those retained from the base snapshot and those that the program sent.
+// writeUnkeyed writes o's operator states, both the states retained from the base snapshot and the states that the program sent.
 func (d *Draft) writeUnkeyed(ctx context.Context, to Target, o *draftOperator, subtasks []*holdfastv1.SubtaskSnapshot) error {
 	uid := o.Operator.Uid
 	has := make([]*holdfastv1.OperatorStates, len(subtasks))

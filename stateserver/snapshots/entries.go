@@ -24,9 +24,9 @@ type Wanted struct {
 	NowMs int64
 }
 
-// Entries returns the entries of the wanted states in the key groups [start, end), whichever subtasks held them. The entries are
-// ordered by state, key group and key, and read lazily. A state that the snapshot lacks has no entries. Both storage errors and
-// backend.ErrDamaged name the file.
+// Entries returns the entries of the wanted states in the key groups [start, end), whichever subtasks held those key groups. The
+// entries are ordered by state, key group and key, and read lazily. A state that the snapshot lacks has no entries. Both storage
+// errors and backend.ErrDamaged name the file.
 func (r *Reader) Entries(ctx context.Context, wanted []Wanted, start, end uint32) backend.Entries {
 	m := &merged{ctx: ctx, r: r, start: start, end: end, natives: map[nativeKey]*native{}}
 	for _, w := range wanted {

@@ -16,7 +16,7 @@ import (
 
 // Evolution converts the values of a state in a snapshot to the form that a job declares. It adds or removes the timestamps of a
 // TTL, widens int64 to float64, and prepends the type version to values that a migration may have to convert.
-// [jobspec.CheckRestorable] must have accepted the two descriptors. It is not safe for concurrent use.
+// [jobspec.CheckRestorable] must have accepted the two descriptors. An Evolution is not safe for concurrent use.
 type Evolution struct {
 	was, now layout
 	takenMs  int64 // when the snapshot was taken
@@ -72,9 +72,9 @@ func (e *Evolution) widens(version uint32) bool {
 	return jobspec.Widens(jobspec.TypeOf(e.was.types, version), to)
 }
 
-// Stored converts one stored value; the result is valid until the next call. `found` is false if the value must be dropped, because
-// it had expired when the snapshot was taken and the job no longer has a TTL that would hide it. A malformed value yields
-// backend.ErrDamaged.
+// Stored converts one stored value. The result is valid until the next call. `found` is false if the value must be dropped. That is
+// the case if the value had already expired when the snapshot was taken, and the job no longer has a TTL that would hide the value.
+// A malformed value yields backend.ErrDamaged.
 func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) {
 	out := e.scratch[:0]
 	for rest := stored; ; {
@@ -162,7 +162,7 @@ func (e *Evolution) typed(dst, value []byte) ([]byte, error) {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(number)), nil
 }
 
-// Evolve converts entries to the form in which a job declares their states. States without an Evolution are unchanged.
+// Evolve converts entries to the form in which a job declares the entries' states. States without an Evolution are unchanged.
 func Evolve(es backend.Entries, by map[uint32]*Evolution) backend.Entries {
 	if len(by) == 0 {
 		return es

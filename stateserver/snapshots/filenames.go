@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Holdfast names its directories after the id of their job or cluster. Users may still put files there, so a deletion without a
+// Holdfast names its directories after the id of a job or a cluster. Users may still put files there, so a deletion without a
 // manifest removes only files whose names match Holdfast's patterns.
 
 const (

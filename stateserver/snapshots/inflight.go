@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// putInFlight writes the in-flight records of a subtask next to the state files, or into the manifest if they are small.
+// putInFlight writes the in-flight records of a subtask next to the state files, or into the manifest if the records are small.
 func putInFlight(ctx context.Context, to Target, m *holdfastv1.CheckpointMetadata, f *holdfastv1.InFlight) error {
 	packed, err := proto.MarshalOptions{Deterministic: true}.Marshal(f)
 	if err != nil {

@@ -20,8 +20,8 @@ type job struct {
 	src  Source
 }
 
-// OfJob opens a completed checkpoint of a job of this cluster in place, from the log and from the files that its hosts wrote. src may be nil
-// if only the manifest is needed.
+// OfJob opens a completed checkpoint of a job of this cluster in place, from the log and from the files that the job's hosts wrote.
+// src may be nil if only the manifest is needed.
 func OfJob(snap *coordinator.Snapshot, src Source) *Reader {
 	heads := map[string]string{}
 	for _, v := range snap.Vertices {

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// manifestOf returns the manifest of a completed checkpoint, without the state of its
-// subtasks.
+// manifestOf returns the manifest of a completed checkpoint, without the state of the subtasks.
 func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMetadata {
 	m := &holdfastv1.CheckpointMetadata{
 		HoldfastVersion: version.Version, JobId: snap.JobID, JobName: snap.JobName, Lineage: snap.JobID,
@@ -70,7 +69,8 @@ func positionsOf(snap *coordinator.Snapshot, uid string) []*holdfastv1.Position 
 	return out
 }
 
-// subtaskOf describes a subtask of a chain at the checkpoint, without its state. Only an operator with keyed state has key groups.
+// subtaskOf describes a subtask of a chain at the checkpoint, without the subtask's state. Only an operator with keyed state has
+// key groups.
 func subtaskOf(snap *coordinator.Snapshot, v *coordinator.SnapshotVertex, index int, keyed bool) *holdfastv1.SubtaskSnapshot {
 	r := v.Subtasks[index]
 	s := &holdfastv1.SubtaskSnapshot{Index: uint32(index)}
@@ -140,7 +140,7 @@ func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.Checkpoin
 	return m
 }
 
-// nativeSnapshot returns the snapshot that a subtask acknowledged, or nil if it had no state.
+// nativeSnapshot returns the snapshot that a subtask acknowledged, or nil if the subtask had no state.
 func nativeSnapshot(snap *coordinator.Snapshot, subtask uint64, ids []*holdfastv1.StateId) *holdfastv1.StateSnapshot {
 	handles := coordinator.BackendParts(ackOf(snap, subtask).GetHandles())
 	if len(handles) == 0 || len(ids) == 0 {

@@ -47,7 +47,7 @@ func (m *merged) native(g segment) (backend.Entries, error) {
 	return n.state(g.of.StateIds[i], m.start, m.end)
 }
 
-// readNative reads a native snapshot using the backend that wrote it.
+// readNative reads a native snapshot using the backend that wrote the snapshot.
 func (r *Reader) readNative(ctx context.Context, key nativeKey, g segment) (backend.Entries, error) {
 	if r.job != nil {
 		return r.job.entries(ctx, key)

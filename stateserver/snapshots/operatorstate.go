@@ -59,7 +59,7 @@ func packOwn(all *holdfastv1.OperatorStates, uid string) ([]byte, error) {
 }
 
 // nativeOperatorState returns a reference to the acknowledgement part that holds a chain's operator state. If the part is inline,
-// each operator gets only its own states, so that the manifest does not repeat them.
+// each operator gets only its own states, so that the manifest does not repeat the states of the whole chain for every operator.
 func nativeOperatorState(h *holdfastv1.StateHandle, uid string) *holdfastv1.Content {
 	c := contentOf(h)
 	if h == nil || h.File != "" {
@@ -79,8 +79,8 @@ func nativeOperatorState(h *holdfastv1.StateHandle, uid string) *holdfastv1.Cont
 	return &holdfastv1.Content{Handle: &holdfastv1.Content_Inline{Inline: packed}}
 }
 
-// OperatorStates returns an operator's operator states, indexed by subtask. The element is nil for a subtask that has none. It may
-// return a storage error or backend.ErrDamaged.
+// OperatorStates returns an operator's operator states, indexed by subtask. The element is nil for a subtask that has none.
+// OperatorStates may return a storage error or backend.ErrDamaged.
 func (r *Reader) OperatorStates(ctx context.Context, uid string) ([]*holdfastv1.OperatorStates, error) {
 	o := r.Operator(uid)
 	if o == nil {

@@ -100,8 +100,8 @@ func unitName(sink string, u *holdfastv1.OutputUnit, part int) string {
 	return fmt.Sprintf("%s/%x-%d", outputDir, sum[:6], u.CheckpointId)
 }
 
-// OpenOutput opens the content of a unit, whose file is in the directory dir or named by a URL. The content is verified only once it has been
-// read to io.EOF.
+// OpenOutput opens the content of a unit, whose file is in the directory dir or named by a URL. The content is verified only when
+// the reader reaches io.EOF.
 func OpenOutput(ctx context.Context, registry *storage.Registry, dir storage.Storage, u *holdfastv1.OutputUnit) (io.ReadCloser, error) {
 	c := u.GetContent()
 	if f := c.GetFile(); f != nil && coordinator.IsURL(f.Path) {
@@ -138,7 +138,7 @@ func openUnit(ctx context.Context, dir storage.Storage, u *holdfastv1.OutputUnit
 	return storage.Open(ctx, storage.WithRetry(dir, storage.DefaultRetry), h)
 }
 
-// closingDir is a file reader that also closes the file's directory when it is closed.
+// closingDir is a file reader whose Close method also closes the file's directory.
 type closingDir struct {
 	io.ReadCloser
 	dir storage.Storage

@@ -37,7 +37,7 @@ type Reader struct {
 }
 
 // Open reads the manifest in a directory. If `backends` is nil, only files in the canonical format can be read. The caller must
-// close the Reader last, after closing everything that was opened through it.
+// close the Reader last, after closing everything that was opened through the Reader.
 func Open(ctx context.Context, registry *storage.Registry, backends Backends, url string) (*Reader, error) {
 	snap, err := metadata.Load(ctx, registry, url)
 	if err != nil {
@@ -52,8 +52,8 @@ func Open(ctx context.Context, registry *storage.Registry, backends Backends, ur
 	return r, nil
 }
 
-// chainByPartition reports whether the key groups of an operator, and therefore of its whole chain, are the partitions of its
-// source.
+// chainByPartition reports whether the key groups of an operator, and therefore of the operator's whole chain, are the partitions
+// of the chain's source.
 func chainByPartition(operators []*holdfastv1.Operator, heads map[string]string, uid string) bool {
 	return slices.ContainsFunc(operators, func(o *holdfastv1.Operator) bool { return heads[o.GetUid()] == heads[uid] && coPartitioned(o) })
 }

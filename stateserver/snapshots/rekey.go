@@ -11,12 +11,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// ErrKeySpread means that a co-partitioned job had the same key in two partitions, so that its state has two values for that key.
+// ErrKeySpread means that a co-partitioned job had the same key in two partitions, so that the job's state has two values for that
+// key.
 var ErrKeySpread = errors.New("the snapshot has two values for one key")
 
-// EntriesFor is like [Reader.Entries] for the key groups of a subtask, with states converted as its job declares them. If the
-// snapshot is partitioned by source partition and the subtask by key hash, the entries are sorted again. Entries that do not fit
-// into memory are sorted in the directory `scratch` ("" means the system's default). EntriesFor may also return [ErrKeySpread].
+// EntriesFor is like [Reader.Entries] for the key groups of a subtask, with states converted to the form that the subtask's job
+// declares. If the snapshot is partitioned by source partition and the subtask by key hash, the entries are sorted again. Entries
+// that do not fit into memory are sorted in the directory `scratch` ("" means the system's default). EntriesFor may also return
+// [ErrKeySpread].
 func (r *Reader) EntriesFor(ctx context.Context, wanted []Wanted, space *keyedstate.SpaceConfig, scratch string) (backend.Entries, error) {
 	moved := map[uint32]bool{}
 	for _, w := range wanted {

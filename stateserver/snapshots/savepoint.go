@@ -31,7 +31,7 @@ func (s Savepoint) target() Target {
 }
 
 // Write writes the savepoint and returns its directory. If this leader has already written the whole savepoint, Write does not
-// write it again. The remains of an earlier, unfinished try are deleted first.
+// write the savepoint again. The remains of an earlier, unfinished try are deleted first.
 func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error) {
 	to := s.target()
 	whole, err := Whole(ctx, to, s.Snap)
@@ -39,7 +39,7 @@ func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error
 		_, err = to.Files.DeleteUnfinished(ctx, "", farFuture)
 	}
 	if err == nil && !whole {
-		// Delete the output that the earlier try copied, because some of it may have been published since.
+		// Delete the output that the earlier try copied, because some of that output may have been published since.
 		err = to.Files.DeleteAll(ctx, outputDir)
 	}
 	if err == nil && !whole {
@@ -56,11 +56,11 @@ type Outcome struct {
 	Earlier []string
 }
 
-// Tidy deletes the copies of a savepoint that the log did not record as the result. It checks this leader's directory and those of
-// the previous `before` terms. It deletes nothing until the log has recorded an outcome, because until then any copy may still
-// become the savepoint. It never deletes what another cluster wrote, because a cluster that is restored from a backup does not know
-// what the original cluster recorded after the backup. Each manifest is deleted first, so that no partly deleted directory looks
-// like a savepoint.
+// Tidy deletes the copies of a savepoint that the log did not record as the result. It checks this leader's directory and the
+// directories of the previous `before` terms. Tidy deletes nothing until the log has recorded an outcome, because until then any
+// copy may still become the savepoint. Tidy never deletes what another cluster wrote, because a cluster that is restored from a
+// backup does not know what the original cluster recorded after the backup. Each manifest is deleted first, so that no partly
+// deleted directory looks like a savepoint.
 func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 	var errs []error
 	for term := s.Term - min(before, s.Term); term <= s.Term; term++ {
@@ -79,7 +79,7 @@ func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 	return errors.Join(errs...)
 }
 
-// mayDelete reports whether a leader's directory is not the savepoint and can no longer become it.
+// mayDelete reports whether a leader's directory is not the savepoint and can no longer become the savepoint.
 func (o Outcome) mayDelete(url string) bool {
 	return o.Known && url != o.Path && !slices.Contains(o.Earlier, url)
 }

@@ -33,7 +33,7 @@ func compareRecords(a, b *record) int {
 // recordOverhead is the approximate size of a record without its key and value.
 const recordOverhead = 64
 
-// sorter sorts more records than fit into memory. It writes sorted runs to files and merges them.
+// sorter sorts more records than fit into memory. It writes sorted runs to files and merges the runs.
 type sorter struct {
 	dir    string // "": that for temporary files
 	room   int    // bytes that a run may take in memory
@@ -41,7 +41,7 @@ type sorter struct {
 	bytes  int
 	runs   runs
 	opened []*os.File
-	// `disk` reserves space for the files. `spilled` is an upper bound on their size in bytes.
+	// `disk` reserves space for the files. `spilled` is an upper bound on the size of the files in bytes.
 	disk    *diskspace.Guard
 	spilled int64
 }
@@ -118,7 +118,7 @@ func (s *sorter) restart() error {
 	return s.end()
 }
 
-// `head` returns the next record without consuming it, or nil.
+// `head` returns the next record without consuming it, or nil if there is none.
 func (s *sorter) head() *record {
 	if len(s.runs) == 0 {
 		return nil

@@ -48,7 +48,7 @@ type Target struct {
 
 // WriteCanonical writes the state of a completed checkpoint in the canonical format, and then the manifest. It holds one block of
 // each open file in memory. Writing the same checkpoint again, on any node, yields the same names and bytes; only the manifest may
-// differ, because it omits output that has been published since.
+// differ, because the manifest omits output that has been published since.
 func WriteCanonical(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source) error {
 	m := manifestOf(snap, to)
 	g, gctx := errgroup.WithContext(ctx)
@@ -101,7 +101,7 @@ func writeManifest(ctx context.Context, to Target, snap *coordinator.Snapshot, s
 	return err
 }
 
-// Whole reports whether a snapshot's manifest and all its files exist.
+// Whole reports whether a snapshot's manifest and all of the snapshot's files exist.
 func Whole(ctx context.Context, to Target, snap *coordinator.Snapshot) (bool, error) {
 	m, err := metadata.Read(ctx, to.Files, to.Dir)
 	if err != nil || m.JobId != snap.JobID || m.CheckpointId != snap.Checkpoint.Id || m.TimestampMs != snap.Checkpoint.TriggeredMs {
@@ -124,8 +124,8 @@ func join(dir, name string) string {
 // maxUIDInName limits the length of the uid in a file name, to keep the name readable.
 const maxUIDInName = 64
 
-// fileName returns the name of a subtask's state file. The name includes the operator's index for uniqueness, and its uid for
-// readability.
+// fileName returns the name of a subtask's state file. The name includes the operator's index for uniqueness, and the operator's
+// uid for readability.
 func fileName(op *holdfastv1.Operator, operator, subtask int) string {
 	uid := strings.Map(func(r rune) rune {
 		if r == ' ' {

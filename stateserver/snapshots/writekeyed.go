@@ -117,8 +117,8 @@ func (k *keyedWriter) writeAll(ctx context.Context, to Target, spec *holdfastv1.
 	return files, nil
 }
 
-// write writes the states of an operator, in the order of their numbers. It reports whether the states contain lists or maps that
-// are stored by entry.
+// write writes the states of an operator, ordered by state number. It reports whether the states contain lists or maps that are
+// stored by entry.
 func (k *keyedWriter) write(ctx context.Context, op *holdfastv1.Operator, w io.Writer) (divided bool, err error) {
 	r, ids := k.v.Subtasks[k.index], statesOf(k.v, op.Uid)
 	h := &holdfastv1.SnapshotHeader{OperatorUid: op.Uid, MaxParallelism: k.v.KeyGroups, KeyGroupStart: r.Start, KeyGroupEnd: r.End}

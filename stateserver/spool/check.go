@@ -6,8 +6,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CheckBatch refuses a batch whose columns are inconsistent, so that the publisher can rely on them. `topics` is the number of the
-// sink's topics.
+// CheckBatch refuses a batch whose columns are inconsistent, so that the publisher can rely on the columns being consistent.
+// `topics` is the number of the sink's topics.
 func CheckBatch(b *holdfastv1.OutputBatch, topics int) error {
 	n := len(b.GetKeyLengths())
 	if err := checkColumn("key", b.GetKeyLengths(), b.GetKeys(), n); err != nil {
@@ -25,7 +25,7 @@ func CheckBatch(b *holdfastv1.OutputBatch, topics int) error {
 	return checkHeaders(b.GetHeaders(), n)
 }
 
-// CheckKafkaTimes refuses a batch with a time before 1970. Kafka has no such timestamps, but the other targets accept them.
+// CheckKafkaTimes refuses a batch with a time before 1970. Kafka has no such timestamps, but the other targets accept such times.
 func CheckKafkaTimes(b *holdfastv1.OutputBatch) error {
 	for i, ts := range b.GetTimestampsMs() {
 		if ts < 0 {
@@ -35,7 +35,7 @@ func CheckKafkaTimes(b *holdfastv1.OutputBatch) error {
 	return nil
 }
 
-// checkColumn checks that the lengths of a packed column add up to the size of its data.
+// checkColumn checks that the lengths of a packed column add up to the size of the column's data.
 func checkColumn(what string, lengths []uint32, packed []byte, n int) error {
 	if len(lengths) != n {
 		return fmt.Errorf("the batch has %d %ss for %d records; each record needs one", len(lengths), what, n)

@@ -20,7 +20,8 @@ const (
 	CutsKept = 64
 )
 
-// Spool holds the output of one attempt, separately for each sink. It is not safe for concurrent use, but a [Unit] that it returns is.
+// Spool holds the output of one attempt, separately for each sink. A Spool is not safe for concurrent use, but each [Unit] that it
+// returns is safe.
 type Spool struct {
 	dir    string
 	made   bool

@@ -10,12 +10,12 @@ import (
 )
 
 // DataStore is a directory of users' files, which connectors read and write. Unlike the files of a [Storage], these files may have
-// any name, and other programs may change them. Names are relative, with slashes. All methods may be called concurrently, and
+// any name, and other programs may change the files. Names are relative, with slashes. All methods may be called concurrently, and
 // return the same kinds of errors as a Storage.
 type DataStore interface {
 	// List yields the files below dir ("" for all), in no order, and skips hidden names. `depth` limits the number of path elements
 	// below dir; 0 means no limit. An error that concerns one file comes with that file's name, and the listing can continue after
-	// it.
+	// such an error.
 	List(ctx context.Context, dir string, depth int) iter.Seq2[DataFile, error]
 	// Stat describes a file. It fails with ErrNotFound if the file is missing or the name refers to a directory.
 	Stat(ctx context.Context, name string) (DataFile, error)
@@ -27,7 +27,7 @@ type DataStore interface {
 	// Delete removes a file if it exists.
 	Delete(ctx context.Context, name string) error
 
-	// Stage begins a file that stays invisible until Reveal. The last element of its name must be unique.
+	// Stage begins a file that stays invisible until Reveal. The last element of the file's name must be unique.
 	Stage(ctx context.Context, name string) (Stager, error)
 	// Reveal makes a staged file visible. It fails with ErrNotFound if the file is no longer staged.
 	Reveal(ctx context.Context, f StagedFile) error
@@ -79,8 +79,8 @@ var (
 	ErrExists  = errors.New("exists")
 )
 
-// Hidden reports whether any element of a name begins with a dot, or with an underscore unless it is a partition such as _id=1. That is
-// Spark's rule.
+// Hidden reports whether any element of a name begins with a dot or an underscore. An element that names a partition, such as
+// _id=1, may begin with an underscore without being hidden. That is Spark's rule.
 func Hidden(name string) bool {
 	for element := range strings.SplitSeq(name, "/") {
 		if strings.HasPrefix(element, ".") || strings.HasPrefix(element, "_") && !strings.Contains(element, "=") {

@@ -80,7 +80,7 @@ func (e *Error) Unwrap() []error {
 	return errs
 }
 
-// OSKind classifies an operating system error, and returns nil if it fits no kind.
+// OSKind classifies an operating system error, and returns nil if the error fits no kind.
 func OSKind(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -6,7 +6,7 @@ import (
 	"hash"
 )
 
-// FileWriter writes one file and computes the size and hashes for its handle. It is not safe for concurrent use.
+// FileWriter writes one file and computes the size and hashes for the file's handle. A FileWriter is not safe for concurrent use.
 type FileWriter struct {
 	w    Writer
 	name string
@@ -55,5 +55,5 @@ func (f *FileWriter) Commit() (FileHandle, error) {
 	return FileHandle{Path: f.name, Size: f.size, SHA256: [sha256.Size]byte(f.hash.Sum(nil)), Tail: string(f.tail)}, nil
 }
 
-// Abort discards the file. After Commit it does nothing.
+// Abort discards the file. After Commit, Abort does nothing.
 func (f *FileWriter) Abort() error { return f.w.Abort() }

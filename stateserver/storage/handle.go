@@ -17,7 +17,7 @@ const DefaultWorkers = 4
 // DefaultMaxInline is the jobmanager storage's limit for one handle: 5 MiB, as in Flink's JobManagerCheckpointStorage.
 const DefaultMaxInline = 5 << 20
 
-// FileHandle refers to a committed file, and records the size and hashes that its content must match.
+// FileHandle refers to a committed file, and records the size and hashes that the file's content must match.
 type FileHandle struct {
 	Path   string // relative to the job's or the savepoint's directory
 	Size   int64  // bytes

@@ -13,7 +13,7 @@ type HandleWriter struct {
 	s         Storage
 	name      string
 	threshold int64
-	maxInline int64 // limit of a storage without files; 0 if it has files
+	maxInline int64 // inline limit of a storage without files; 0 if the storage has files
 	inline    []byte
 	file      *FileWriter
 }
@@ -71,7 +71,7 @@ func (h *HandleWriter) Commit() (Handle, error) {
 	return Handle{File: &f}, nil
 }
 
-// Abort discards the content. After Commit it does nothing.
+// Abort discards the content. After Commit, Abort does nothing.
 func (h *HandleWriter) Abort() error {
 	if h.file == nil {
 		return nil

@@ -11,8 +11,8 @@ import (
 // jobManager is the storage that keeps all content inline and has no files.
 type jobManager struct{ max int64 }
 
-// NewJobManager returns the equivalent of Flink's JobManagerCheckpointStorage. It has no files: each handle carries up to maxInline
-// bytes, or DefaultMaxInline if maxInline is not positive.
+// NewJobManager returns the equivalent of Flink's JobManagerCheckpointStorage. This storage has no files: each handle carries up to
+// maxInline bytes, or DefaultMaxInline if maxInline is not positive.
 func NewJobManager(maxInline int64) Storage {
 	if maxInline <= 0 {
 		maxInline = DefaultMaxInline

@@ -29,7 +29,7 @@ func MeterOf(ctx context.Context) *Meter {
 	return m
 }
 
-// Restart resets the byte and entry counts to 0. `total` is the expected number of bytes, or 0 if it is unknown.
+// Restart resets the byte and entry counts to 0. `total` is the expected number of bytes, or 0 if that number is unknown.
 func (m *Meter) Restart(total uint64) {
 	if m != nil {
 		m.others.Add(m.bytes.Swap(0) + m.entries.Swap(0))

@@ -49,7 +49,7 @@ func nameByte(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte("._=@+-", c) >= 0
 }
 
-// CheckpointDir returns the directory of a checkpoint, chk-N, relative to its job's directory.
+// CheckpointDir returns the directory of a checkpoint, chk-N, relative to the job's directory.
 func CheckpointDir(id uint64) string { return "chk-" + strconv.FormatUint(id, 10) }
 
 func randomHex(n int) string {

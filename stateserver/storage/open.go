@@ -10,7 +10,7 @@ import (
 	"io"
 )
 
-// Open returns a reader that verifies the content of a handle as it is read. Trust the content only once the reader has returned
+// Open returns a reader that verifies the content of a handle during reading. Trust the content only once the reader has returned
 // io.EOF: if the size or the hash does not match, the reader returns an error of kind ErrCorrupt instead.
 func Open(ctx context.Context, s Storage, h Handle) (io.ReadCloser, error) {
 	if h.File == nil {

@@ -9,13 +9,13 @@ import (
 	"sync"
 )
 
-// skipAhead is the largest gap that a ReaderAt skips by reading and discarding bytes. For a larger gap it requests a new range.
-// Reading this many bytes costs about as much as a request.
+// skipAhead is the largest gap that a ReaderAt skips by reading and discarding bytes. For a larger gap the ReaderAt requests a new
+// range. Reading this many bytes costs about as much as a request.
 const skipAhead = 256 << 10
 
-// ReaderAt provides random access to the content of a handle. It checks the file's size and last bytes, but not its hash, so it
-// suits formats with their own checksums. Reads at rising offsets share one stream, so reading a file block by block takes one
-// request.
+// ReaderAt provides random access to the content of a handle. It checks the file's size and last bytes, but not the file's hash, so
+// a ReaderAt suits formats with their own checksums. Reads at rising offsets share one stream, so reading a file block by block
+// takes one request.
 //
 // A ReaderAt is safe for concurrent use, but serializes reads.
 type ReaderAt struct {

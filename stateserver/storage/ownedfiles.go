@@ -9,8 +9,8 @@ import (
 )
 
 // DeleteOwn deletes the files below dir for which `own` reports true, and returns how many it deleted. If there are no other files,
-// it also removes unfinished files and the directories. Otherwise it keeps the other files and returns their names. Names are
-// relative to s.
+// it also removes unfinished files and the directories. Otherwise it keeps the other files and returns the names of those files.
+// Names are relative to s.
 func DeleteOwn(ctx context.Context, s Storage, dir string, own func(name string) bool) (deleted int, others []string, err error) {
 	all, err := ListAll(ctx, s, dir)
 	if err != nil {

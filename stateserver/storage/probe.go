@@ -12,7 +12,7 @@ import (
 // probeSize is how many bytes Probe writes.
 const probeSize = 1 << 10
 
-// Probe writes a small file, reads it, and deletes it, so that a starting job learns at once whether its directory is unusable, and
+// Probe writes a small file, reads it, and deletes it, so that a starting job learns at once whether the directory is unusable, and
 // why.
 func Probe(ctx context.Context, s Storage) error {
 	if maxInlineOf(s) > 0 {

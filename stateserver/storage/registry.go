@@ -67,7 +67,7 @@ func (r *Registry) callsTo(root string) *calls {
 	return all
 }
 
-// Check performs the checks of Open that need no access to the storage: the form of the URL, its scheme and the allowed roots.
+// Check performs the checks of Open that need no access to the storage: the form of the URL, the scheme and the allowed roots.
 func (r *Registry) Check(url string) (root, dir Location, err error) {
 	dir, err = ParseLocation(url)
 	if err != nil {

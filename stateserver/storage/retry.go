@@ -24,7 +24,7 @@ var DefaultRetry = RetryPolicy{Initial: 100 * time.Millisecond, Max: 5 * time.Se
 // NoRetry tries once.
 var NoRetry = RetryPolicy{Initial: 1, Max: 1, Elapsed: 1}
 
-// retry calls f until it succeeds, fails permanently, or runs out of time. It returns the error of the last try.
+// retry calls f until f succeeds, fails permanently, or runs out of time. It returns the error of the last try.
 func retry[T any](ctx context.Context, p RetryPolicy, f func() (T, error)) (T, error) {
 	if p == (RetryPolicy{}) {
 		p = DefaultRetry
@@ -79,8 +79,8 @@ type retrying struct {
 	p RetryPolicy
 }
 
-// WithRetry wraps s so that failed calls are retried. Writes are the exception, because their bytes are not kept. After a failed
-// read, a reader resumes at the same offset.
+// WithRetry wraps s so that failed calls are retried. Writes are the exception, because the written bytes are not kept. After a
+// failed read, a reader resumes at the same offset.
 func WithRetry(s Storage, p RetryPolicy) Storage { return &retrying{Storage: s, p: p} }
 
 func (r *retrying) Unwrap() Storage { return r.Storage }
@@ -144,7 +144,7 @@ func (r *resumedReader) Read(p []byte) (int, error) {
 	n, err := r.read(p)
 	if n > 0 || err == nil || errors.Is(err, io.EOF) || Permanent(err) || r.ctx.Err() != nil {
 		if n > 0 && !errors.Is(err, io.EOF) {
-			err = nil // the next Read reports the error if it persists
+			err = nil // the next Read reports the error if the error persists
 		}
 		return n, err
 	}

@@ -64,7 +64,7 @@ func (r Roots) String() string {
 }
 
 // Below returns the slash-separated path from `root` to l, which is "" for the root itself. `ok` reports whether l is the root or
-// below it.
+// lies below the root.
 func (l Location) Below(root Location) (rel string, ok bool) {
 	if l.Scheme != root.Scheme || !strings.EqualFold(l.Authority, root.Authority) {
 		return "", false

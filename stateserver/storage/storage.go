@@ -14,8 +14,8 @@ import (
 //
 // # Consistency
 //
-// A committed file is visible to every later Open, Stat and List in every process, and a deleted file to none. Files are never
-// modified: Create with an existing name replaces the whole file.
+// A committed file is visible to every later Open, Stat and List in every process, and a deleted file is visible to none of these
+// calls. Files are never modified: Create with an existing name replaces the whole file.
 //
 // # Errors
 //
@@ -25,8 +25,8 @@ type Storage interface {
 	// URL names the directory in messages and manifests, as in s3://bucket/prefix.
 	URL() string
 
-	// Create starts a file, creating its directories. The file is invisible until Commit. ctx applies to all writes, not only to
-	// this call.
+	// Create starts a file, and creates any missing parent directories. The file is invisible until Commit. ctx applies to all
+	// writes, not only to this call.
 	//
 	// Create may return ErrAccessDenied, ErrNoSpace or ErrUnavailable. A storage without files returns ErrNoFiles.
 	Create(ctx context.Context, name string) (Writer, error)
@@ -48,8 +48,8 @@ type Storage interface {
 	Delete(ctx context.Context, name string) error
 
 	// DeleteAll removes the files that List yields for dir, unfinished files, and the directories that this leaves empty, including
-	// dir. A missing directory is not an error. Nobody may write below dir meanwhile. Use [DeleteOwn] if dir may contain files that
-	// Holdfast did not write.
+	// dir. A missing directory is not an error. Nobody may write below dir during the call. Use [DeleteOwn] if dir may contain
+	// files that Holdfast did not write.
 	DeleteAll(ctx context.Context, dir string) error
 
 	// DeleteUnfinished removes the unfinished files below dir that were last written before the given time, by the storage's clock.
@@ -68,7 +68,7 @@ type Writer interface {
 	// always complete.
 	Commit() error
 
-	// Abort discards the file. After Commit it does nothing, so that it can be deferred.
+	// Abort discards the file. After Commit, Abort does nothing, so a caller can defer Abort.
 	Abort() error
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // Every storage call has a deadline, even if the scheme's library takes no contexts or the kernel waits for a mount whose server is
-// gone. An abandoned call continues in its goroutine until the library returns, and then closes what it opened.
+// gone. An abandoned call continues in its goroutine until the library returns, and then closes whatever the call opened.
 
 const (
 	// callLimit is the deadline of a small call: one request, or one buffer of a file.
@@ -41,7 +41,7 @@ type call[T any] struct {
 	parting bool
 }
 
-// run starts c, and waits until c returns, its deadline passes or ctx ends. givenUp is true if the call is still running.
+// run starts c, and waits until c returns, c's deadline passes or ctx ends. givenUp is true if the call is still running.
 func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool, err error) {
 	if n := all.hanging.Load(); n >= maxHanging && !c.parting {
 		return out, false, &Error{
@@ -197,8 +197,8 @@ func (b *bounded) Create(ctx context.Context, name string) (Writer, error) {
 	return &boundedWriter{b: b, name: name, ctx: ctx, cancel: cancel, w: w}, nil
 }
 
-// boundedWriter copies the bytes of each write, because an abandoned call may still read them after the caller has reused its
-// buffer.
+// boundedWriter copies the bytes of each write, because an abandoned call may still read those bytes after the caller has reused
+// the original buffer.
 type boundedWriter struct {
 	b      *bounded
 	name   string
@@ -301,7 +301,7 @@ func (r *boundedReader) Read(p []byte) (int, error) {
 	}
 	err := r.after
 	if !errors.Is(err, io.EOF) {
-		r.after = nil // the next call reports the error if it persists
+		r.after = nil // the next call reports the error if the error persists
 	}
 	return n, err
 }

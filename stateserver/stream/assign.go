@@ -31,9 +31,9 @@ func (x *session) loadState(f facts) {
 	})
 }
 
-// prepare readies a new attempt in the background, and then sends the attempt to the client. It opens the keyed state by calling
-// `load`, and reads the operator state. `load` returns the state on this host, or nil if the state is in the log. The caller holds
-// mu.
+// prepare readies a new attempt in the background, and then sends the attempt to the client. prepare opens the keyed state by
+// calling `load`, and reads the operator state. `load` returns the state on this host, or nil if the state is in the log. The
+// caller holds mu.
 func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.State, error)) {
 	x.hold.opening, x.hold.restore = true, storage.NewMeter()
 	token, ctx := x.hold.token, storage.WithMeter(x.hold.ctx, x.hold.restore)

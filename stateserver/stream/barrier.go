@@ -18,7 +18,7 @@ import (
 type barrierState uint8
 
 const (
-	// noBarrier means that this stream has sent no barrier, or has stopped waiting for its cut.
+	// noBarrier means that this stream has sent no barrier, or has stopped waiting for the cut that follows a barrier.
 	noBarrier barrierState = iota
 	// barrierSent means that the client has the barrier, but has not made the cut.
 	barrierSent
@@ -42,7 +42,7 @@ type barrier struct {
 	end *cutAtEnd
 }
 
-// `barriers` drives the checkpoints of the attempt that a stream holds. session.mu guards it.
+// `barriers` drives the checkpoints of the attempt that a stream holds. session.mu guards this struct.
 type barriers struct {
 	x      *session
 	newest barrier
@@ -123,8 +123,8 @@ func (bs *barriers) follow(v coordinator.SubtaskView) {
 	}
 }
 
-// offer sends the barrier of a pending checkpoint. A source gets the barrier at once, and any other chain gets it when its inputs
-// are aligned (rule X7 of docs/exchange.md).
+// offer sends the barrier of a pending checkpoint. A source gets the barrier at once, and any other chain gets the barrier when
+// that chain's inputs are aligned (rule X7 of docs/exchange.md).
 func (bs *barriers) offer(p *coordinator.PendingView) {
 	x, h, first := bs.x, &bs.x.hold, time.Time{}
 	if e := h.edges; e != nil && e.inputs {
@@ -183,8 +183,9 @@ func (bs *barriers) restartIfDrained() {
 		"the job was being drained, and its savepoint failed after event time had come to its end; the job continues from the previous checkpoint"))
 }
 
-// cutPatience is how long a process may take to make the cut for a savepoint, in a job without checkpoints. The savepoint is then
-// aborted. The timeout is needed because clients of the first release never make the cut if their source has not opened.
+// cutPatience is how long a process may take to make the cut for a savepoint, in a job without checkpoints. After that time, the
+// savepoint is aborted. The timeout is needed because clients of the first release never make the cut if their source has not
+// opened.
 const cutPatience = 30 * time.Second
 
 // checkCut aborts a savepoint if the process does not make the cut in time. It applies only to jobs without checkpoints.

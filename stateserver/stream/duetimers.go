@@ -75,7 +75,7 @@ func (s shape) checkTimers(where string, sec *holdfastv1.FlushSection) *holdfast
 	return nil
 }
 
-// checkTimerLengths is like checkLengths for timers, which may be longer than keys because of their other fields.
+// checkTimerLengths is like checkLengths for timers. A timer may be longer than a key, because a timer has other fields too.
 func checkTimerLengths(where, name string, lengths []uint32, packed []byte, limit uint32) *holdfastv1.Error {
 	limit += keyedstate.MaxRowSuffix
 	for rest, i := packed, 0; i < len(lengths) && int(lengths[i]) <= len(rest); i++ {

@@ -11,10 +11,11 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// heldEdges holds the edges of the attempt that a stream holds. session.mu guards it.
+// heldEdges holds the edges of the attempt that a stream holds. session.mu guards this struct.
 type heldEdges struct {
 	port *exchange.Port
-	// `inputs` is set if the chain receives records from other subtasks, and `outputs` is set if it sends records to them.
+	// `inputs` is set if the chain receives records from other subtasks, and `outputs` is set if the chain sends records to other
+	// subtasks.
 	inputs, outputs bool
 	// `finishing` is set once the log has been asked to end the subtask.
 	finishing bool

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// heldTime tracks the event time of the attempt that a stream holds. session.mu guards it.
+// heldTime tracks the event time of the attempt that a stream holds. session.mu guards this struct.
 type heldTime struct {
 	x *session
 	// `source` generates the watermarks of a chain that begins with a source. It is nil if watermarks arrive with the records.
@@ -22,8 +22,9 @@ type heldTime struct {
 	member *watermark.Member
 	// `ordered` holds the instructions that the source received with the newest watermark.
 	ordered sourceOrders
-	// `passed` is the newest watermark that the client has passed on, which means that the client has fired its timers. `followed`
-	// is set if acks must include that watermark. `busy` is set if any watermark since the last cut was not idle.
+	// `passed` is the newest watermark that the client has passed on, which means that the client has fired the timers that this
+	// watermark made due. `followed` is set if acks must include that watermark. `busy` is set if any watermark since the last cut
+	// was not idle.
 	passed         watermark.Mark
 	followed, busy bool
 	// passedBefore is the value that `passed` had when the restored snapshot was taken.
@@ -34,7 +35,7 @@ type heldTime struct {
 	underWay []watermark.Mark
 	// `last` is set once the source has processed its last record.
 	last bool
-	// hasDataTime is set if data time is tracked separately. Otherwise it equals the watermark.
+	// hasDataTime is set if data time is tracked separately. Otherwise data time equals the watermark.
 	hasDataTime bool
 	// `resumed` is set if the attempt began on another stream, so the client reports its progress again here.
 	resumed bool
@@ -42,7 +43,7 @@ type heldTime struct {
 	// BarrierPassed.
 	cutAt watermark.Mark
 	cut   timeCut
-	// `look` is the timer that recomputes the watermark when only the passing of time can change it.
+	// `look` is the timer that recomputes the watermark when only the passing of time can change the watermark.
 	look *time.Timer
 	// `room` limits the data that windows retain for revisions, so that the state stays within its size limits.
 	room revisionRoom
@@ -134,7 +135,7 @@ func (t *heldTime) close() {
 	}
 }
 
-// onSourceTimes handles a source's report of the event time of its splits. The caller holds mu.
+// onSourceTimes handles a source's report of the event time of the source's splits. The caller holds mu.
 func (x *session) onSourceTimes(f *holdfastv1.SourceTimes) {
 	if !x.current(f.FencingToken, "SourceTimes") {
 		return
@@ -216,9 +217,9 @@ func (t *heldTime) tell() {
 	}
 }
 
-// `wake` tells the downstream subtasks that a source is no longer idle (rule T8). It is called before output goes to an edge. The
-// client's SourceTimes message arrives only after the output, so without `wake` a slow receiver would treat this source as idle
-// until it had processed those records.
+// `wake` tells the downstream subtasks that a source is no longer idle (rule T8). `wake` is called before output goes to an edge.
+// The client's SourceTimes message arrives only after the output, so without `wake` a slow receiver would treat this source as idle
+// until the receiver had processed those records.
 func (t *heldTime) wake(output *holdfastv1.OutputBatch) {
 	if t == nil || t.source == nil || t.strategy.GetFollowsSink() != "" {
 		return
@@ -309,7 +310,7 @@ func (t *heldTime) resume(m watermark.Mark) {
 }
 
 // atCut records and returns the subtask's event time at a cut. That time is the newest watermark for which all preceding records
-// are processed, whether or not its timers have fired.
+// are processed, whether or not that watermark's timers have fired.
 func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	if t == nil {
 		return nil
@@ -345,7 +346,7 @@ func (t *heldTime) outputTime() *int64 {
 }
 
 // putTimes sets the time in each position to the split's event time at the cut. If this stream has seen no time for a split, the
-// position's time stays unset, and the split reports it again later.
+// position's time stays unset, and the split reports its time again later.
 func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {
 	for _, p := range positions {
 		p.MaxTimestampMs = nil
@@ -365,7 +366,7 @@ func (t *heldTime) watermarkMs() *int64 {
 	return new(t.told.Time)
 }
 
-// describe adds the watermark, and what holds it back, to a subtask's flow.
+// describe adds the watermark to a subtask's flow, together with whatever holds the watermark back.
 func (t *heldTime) describe(f *holdfastv1.SubtaskFlow) {
 	if t == nil {
 		return

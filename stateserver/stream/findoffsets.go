@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// firstSought is the first request id that FindOffsets uses. It is large so that these ids do not collide with those of split
-// discovery, which count from 1.
+// firstSought is the first request id that FindOffsets uses. The value is large so that these ids do not collide with the request
+// ids of split discovery, which count from 1.
 const firstSought = 1 << 32
 
 // FindOffsets asks a connected process for the offsets at which a source continues after `holdfast seek`. The process need not be running the

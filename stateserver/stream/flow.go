@@ -15,7 +15,7 @@ import (
 // seconds.
 const flowEvery = time.Second
 
-// `flow` measures the throughput of the attempt that a stream holds. session.mu guards it.
+// `flow` measures the throughput of the attempt that a stream holds. session.mu guards this struct.
 type flow struct {
 	// `last` holds the totals at the end of the previous measurement.
 	last flowTotals
@@ -108,7 +108,8 @@ type SubtaskFlow struct {
 	// Records were processed.
 	Records uint64
 	Times   *holdfastv1.TaskTimes // nil: unknown
-	// Inputs is set if the subtask receives records from other subtasks, and Outputs if it sends records to them.
+	// Inputs is set if the subtask receives records from other subtasks, and Outputs is set if the subtask sends records to other
+	// subtasks.
 	Inputs, Outputs bool
 	Edges           exchange.Counters
 	QueueFill       float64

@@ -49,7 +49,7 @@ type facts struct {
 	withoutGroups bool
 	// knownSplits holds, for each source, the splits whose positions are known.
 	knownSplits map[string][]*holdfastv1.Split
-	// `splits` describes the subtask's splits that were added after its assignment.
+	// `splits` describes the subtask's splits that were added after the subtask was assigned.
 	splits coordinator.SplitsOf
 }
 
@@ -104,8 +104,8 @@ func (x *session) follow() {
 }
 
 // beatsOfSilence is the number of periodic checks (beats) without a message after which a client's session times out. The host
-// counts beats instead of reading a clock, so that after a pause of its own (SIGSTOP, a suspended machine) it does not conclude
-// that its clients were silent.
+// counts beats instead of reading a clock, so that a pause of the host itself (SIGSTOP, a suspended machine) is not mistaken for
+// silence of the clients.
 const beatsOfSilence = 8
 
 // checkHeard ends the stream of a silent client, and any stream of a node that cannot serve. The caller holds mu.
@@ -206,7 +206,7 @@ func (x *session) jobEnded(f facts) {
 	x.end(errJobEnded)
 }
 
-// `follows` makes the stream hold the attempt that the replicated state assigns to it.
+// `follows` makes the stream hold the attempt that the replicated state assigns to this stream.
 func (x *session) follows(f facts) {
 	switch {
 	case !f.holds && x.hold.subtask != 0:
@@ -216,9 +216,9 @@ func (x *session) follows(f facts) {
 	}
 }
 
-// revoke tells the client that it has lost the subtask. If the cause is a refused flush or the client's own Finished, revoke sends
-// the answer to that frame instead of a Revoke message. The client thus gets the same message whether this host first sees the
-// frame's result or the loss of the subtask.
+// revoke tells the client that the client has lost the subtask. If the cause is a refused flush or the client's own Finished,
+// revoke sends the answer to that frame instead of a Revoke message. The client thus gets the same message whether this host first
+// sees the frame's result or the loss of the subtask.
 func (x *session) revoke(f facts) {
 	var v coordinator.SubtaskView
 	x.view(func(view *coordinator.View) { v, _ = view.Subtask(x.hold.subtask) })

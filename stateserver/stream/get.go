@@ -17,7 +17,7 @@ import (
 // valuesBytes limits the total size of the values in one Values message. Each value also adds up to valueOverheadBytes.
 const valuesBytes, valueOverheadBytes = 1 << 20, 6
 
-// getQueue answers the Gets of a stream in their order, in a goroutine of its own.
+// getQueue answers the Gets of a stream in order, on a dedicated goroutine.
 type getQueue struct {
 	x     *session
 	calls chan *getCall
@@ -31,7 +31,7 @@ type getQueue struct {
 type getCall struct {
 	get  *holdfastv1.Get
 	size int64
-	// atLeast is the log index that this node must apply before it answers the Get. The index covers the attempt's token and
+	// atLeast is the log index that this node must apply before answering the Get. The index covers the attempt's token and
 	// everything acknowledged on the stream, so the local state then includes all that the client relies on.
 	atLeast uint64
 	// `after`, if set, is a frame that must also be applied first.
@@ -94,7 +94,7 @@ func (q *getQueue) reached(c *getCall) bool {
 	return q.x.node.WaitApplied(c.ctx, at) == nil
 }
 
-// `answer` reads the requested values on this node, and sends them in pages.
+// `answer` reads the requested values on this node, and sends the values in pages.
 func (q *getQueue) answer(c *getCall) {
 	now := q.x.node.Now().UnixMilli()
 	page := &holdfastv1.Values{FencingToken: c.get.FencingToken, RequestId: c.get.RequestId, TimeMs: now}

@@ -28,7 +28,7 @@ type hostState struct {
 	state *hosting.State
 	// `readied` is the highest checkpoint ID received in a CheckpointReady.
 	readied uint64
-	// `waiting` is the number of Gets that are waiting for the state, and waitingBytes is their total size.
+	// `waiting` is the number of Gets that are waiting for the state, and waitingBytes is the total size of those Gets.
 	waiting, waitingBytes atomic.Int64
 }
 
@@ -85,7 +85,7 @@ func (x *hostState) applied(h held, seq uint64, e *holdfastv1.Error) {
 	x.answered(h, seq, a, false)
 }
 
-// `get` queues a Get to run after the frames that preceded it.
+// `get` queues a Get to run after the frames that arrived before the Get.
 func (x *hostState) get(g *holdfastv1.Get) {
 	h, size := x.hold, int64(proto.Size(g))
 	if bytes := x.waitingBytes.Load(); x.waiting.Load() >= maxGetsOpen || bytes > 0 && bytes+size > maxGetBytesOpen {
@@ -121,7 +121,8 @@ func (x *hostState) get(g *holdfastv1.Get) {
 	})
 }
 
-// getFailed ends the stream if the client's request was invalid. Otherwise it fails the attempt, whose state is then unreliable.
+// getFailed ends the stream if the client's request was invalid. Otherwise getFailed fails the attempt, whose state is then
+// unreliable.
 func (x *hostState) getFailed(h held, g *holdfastv1.Get, err error) {
 	if keyedstate.Refusal(err) || errors.Is(err, byentry.ErrTooLong) {
 		x.fail(badGet(g, err))

@@ -11,12 +11,13 @@ import (
 
 // inputEnd says what the windows and joins of a chain do at the end of the input (rule U8).
 type inputEnd struct {
-	// `closes` is set if the windows and joins discard all their content at the end of the input. They do so if a consumer of their
+	// `closes` is set if the windows and joins discard all their content at the end of the input. That happens if a consumer of the
 	// results could not withdraw a result later.
 	closes bool
 	// `keeps` is set if the job keeps some windows or joins for a later run.
 	keeps bool
-	// `closed` lists the windows that an earlier run has closed. An entry is removed once a record arrives for one of its windows.
+	// `closed` lists the windows that an earlier run has closed. An entry is removed once a record arrives for one of that entry's
+	// windows.
 	closed []*holdfastv1.ClosedWindows
 }
 
@@ -48,8 +49,8 @@ func (t *heldTime) noticeReopened(input *holdfastv1.OutputBatch) {
 	})
 }
 
-// putLastTimes adds event times to the last positions of a source, if a later run will continue the job's time. That run needs the
-// times to end at the right data time, even for splits without new records.
+// putLastTimes adds event times to the last positions of a source, if a later run will continue the job's time. That run needs
+// these times so that it can end at the right data time, even for splits without new records.
 func (t *heldTime) putLastTimes(positions []*holdfastv1.Position) {
 	if t != nil && t.end.keeps {
 		t.putTimes(t.cut.checkpoint, positions)
@@ -74,8 +75,8 @@ func (t *heldTime) endAtCut(f *holdfastv1.BarrierPassed) *cutAtEnd {
 }
 
 // putInto adds the end-of-input times to the times of a checkpoint. Windows that are kept for a later run have already fired and
-// have no event timers left, so that run must treat them as closed. The stored watermark is therefore moved past those windows, as
-// if the clock had advanced it.
+// have no event timers left, so that run must treat those windows as closed. The stored watermark is therefore moved past those
+// windows, as if the clock had advanced the watermark.
 func (e *cutAtEnd) putInto(times *holdfastv1.SubtaskCheckpointTimes) {
 	if e == nil {
 		return

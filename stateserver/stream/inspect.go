@@ -19,7 +19,7 @@ const (
 	maxPeeks = 16
 )
 
-// `probed` holds what the client last reported about the user code of its attempt. The slices are replaced, and never changed.
+// `probed` holds what the client last reported about the user code of the attempt. The slices are replaced, and never changed.
 type probed struct {
 	functions []*holdfastv1.FunctionTime
 	metrics   []*holdfastv1.Metric
@@ -89,7 +89,7 @@ func (p *peek) offer(s *holdfastv1.RecordSample) {
 }
 
 // Inspect returns what the programs of a job have reported to this host. For a peek request with a wait time, it returns samples of
-// emitted records. For one without, it returns the recent late and failed records.
+// emitted records. For a peek request without a wait time, it returns the recent late and failed records.
 func (h *Sessions) Inspect(ctx context.Context, r *internalv1.InspectRequest) *internalv1.InspectResponse {
 	out := &internalv1.InspectResponse{}
 	switch wanted := r.Wanted.(type) {
@@ -115,7 +115,7 @@ func (h *Sessions) Inspect(ctx context.Context, r *internalv1.InspectRequest) *i
 	return out
 }
 
-// `peek` asks the subtasks of an operator for samples, and waits until it has enough or the time has run out.
+// `peek` asks the subtasks of an operator for samples, and waits until enough samples have arrived or the time has run out.
 func (h *Sessions) peek(ctx context.Context, job string, ask *holdfastv1.Peek, out *internalv1.InspectResponse) {
 	p := &peek{operator: ask.Operator, samples: make(chan *holdfastv1.RecordSample, ask.Limit)}
 	for _, x := range h.ofJob(job) {
@@ -160,8 +160,8 @@ func (x *session) runs(name string) bool {
 	return slices.Contains(x.chain(), name) || slices.ContainsFunc(x.hold.probed.functions, func(f *holdfastv1.FunctionTime) bool { return f.Function == name })
 }
 
-// startPeek registers p and asks the client for samples. If more than maxPeeks callers are waiting, it sends no request, so that
-// peeking cannot fill the stream's queue. p then receives only the samples that the other callers requested.
+// startPeek registers p and asks the client for samples. If more than maxPeeks callers are waiting, startPeek sends no request, so
+// that peeking cannot fill the stream's queue. p then receives only the samples that the other callers requested.
 func (x *session) startPeek(p *peek, ask *holdfastv1.Peek) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -47,7 +47,7 @@ func (r *keysRead) skip(n int) {
 const pageBytes = 2 << 20
 
 // `from` reads from st as many values as fit into vals. If `divided` is false, the client does not support lists and maps that are
-// stored by entry, and gets their whole values instead.
+// stored by entry, and gets each list or map as a whole value instead.
 func (r keysRead) from(st *byentry.State, vals *keyedstate.Values, divided bool) error {
 	if len(r.partLengths) > 0 {
 		return r.partsFrom(st, vals)
@@ -80,7 +80,7 @@ func (r keysRead) partsFrom(st *byentry.State, vals *keyedstate.Values) error {
 	return nil
 }
 
-// `whole` replaces the placeholders of divided lists and maps by their whole values.
+// `whole` replaces the placeholder of each divided list or map with the whole list or map.
 func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 	found, lengths, values := vals.Found, vals.ValueLengths, vals.Values
 	out := keyedstate.Values{MaxBytes: vals.MaxBytes, NowMs: vals.NowMs}
@@ -108,7 +108,8 @@ func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 	return nil
 }
 
-// wholeBytes is the largest list or map that can be sent whole, to a client that cannot read it by entry.
+// wholeBytes is the size of the largest list or map that can be sent whole. The limit applies to clients that cannot read lists and
+// maps by entry.
 const wholeBytes = 3 << 20
 
 // `divides` reports whether this client supports large lists and maps that are stored by entry.

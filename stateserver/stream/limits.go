@@ -54,7 +54,7 @@ type shape struct {
 	operatorStates []coordinator.DeclaredOperatorState
 	// `keyed` is the set of operators that have keyed state.
 	keyed map[string]bool
-	// `owners` maps the number of each keyed state to its operator.
+	// `owners` maps the number of each keyed state to the operator that owns the state.
 	owners map[uint32]string
 }
 
@@ -78,7 +78,7 @@ func shapeOf(a *holdfastv1.Assign) shape {
 	return s
 }
 
-// checkFlush refuses a malformed flush before it reaches the log, and returns the size that counts towards the limits.
+// checkFlush refuses a malformed flush before the flush reaches the log, and returns the size that counts towards the limits.
 func (s shape) checkFlush(f *holdfastv1.Flush, lim *holdfastv1.Limits) (total int, e *holdfastv1.Error) {
 	for i, sec := range f.Sections {
 		where := fmt.Sprintf("Flush seq %d, section %d", f.Seq, i)

@@ -17,15 +17,15 @@ const (
 	nearPart  = 0.8
 )
 
-// limitWarnings warns the program when its state in the log nears a limit. session.mu guards it.
+// limitWarnings warns the program when the program's state in the log nears a limit. session.mu guards this struct.
 type limitWarnings struct {
 	x        *session
 	told     map[nearState]bool
 	lookedAt time.Time
 }
 
-// check writes a warning to the program's log when a state in the Raft log, or one of its values, nears its limit. It warns once
-// per state and attempt.
+// check writes a warning to the program's log when a state in the Raft log, or a value in that state, nears its size limit. It
+// warns once per state and attempt.
 func (w *limitWarnings) check() {
 	h := &w.x.hold
 	if h.opening || time.Since(w.lookedAt) < nearEvery {

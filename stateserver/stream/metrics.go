@@ -45,7 +45,7 @@ func newMetrics() *metrics {
 	return m
 }
 
-// streamEnded counts the end of a stream by its cause.
+// streamEnded counts the end of a stream, labelled with the cause.
 func (m *metrics) streamEnded(cause error, down bool) {
 	m.ended.WithLabelValues(endReason(cause, down)).Inc()
 }
@@ -67,14 +67,14 @@ func endReason(cause error, down bool) string {
 	return "CLIENT" // the transport's error for a lost connection
 }
 
-// lateFrame counts a late frame by the name of its message.
+// lateFrame counts a late frame, labelled with the name of the frame's message.
 func (m *metrics) lateFrame(frame string) {
 	if c := m.late[frame]; c != nil {
 		c.Inc()
 	}
 }
 
-// flushAnswered records the latency of a frame with a seq, given its arrival time.
+// flushAnswered records the latency of a frame with a seq, given the frame's arrival time.
 func (m *metrics) flushAnswered(start time.Time) {
 	m.flushSeconds.Observe(time.Since(start).Seconds())
 }

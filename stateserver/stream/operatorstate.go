@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// The operator state of a chain lives in its process. It only passes through the host: into an ack, and back to the next attempt.
+// The operator state of a chain lives in the worker process that runs the chain. The state only passes through the host, on the way
+// into an ack and on the way back to the next attempt.
 
 // takeOperatorState validates the operator state in a frame. A returned error ends the stream. State that is merely too large is
 // not an error, but makes the host decline the checkpoint. The caller holds mu.
@@ -48,7 +49,7 @@ func fitsEntry(c proto.Message) *holdfastv1.Error {
 		fmt.Sprintf("the operator state and the positions of a subtask have %d bytes, at most %d fit into one entry of the log; keep less, use shorter names or another state backend", n, limit))
 }
 
-// operatorState reads the operator state that an attempt starts with, and returns it as messages.
+// operatorState reads the operator state that an attempt starts with, and returns that state as messages.
 func (x *session) operatorState(ctx context.Context, f facts, token uint64) ([]*holdfastv1.RestoredOperatorState, error) {
 	if len(f.operatorStates) == 0 || f.assign.RestoredCheckpointId == 0 {
 		return nil, nil

@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// heldOutput tracks the output of a stream's attempt, both to sinks and to other subtasks. session.mu guards it.
+// heldOutput tracks the output of a stream's attempt, both to sinks and to other subtasks. session.mu guards this struct.
 type heldOutput struct {
 	x *session
 	// `host` holds the output of the sinks. It is nil if there are no sinks.
 	host *output.Attempt
-	// `sinks` maps each sink's number to its index and specification.
+	// `sinks` maps each sink's number to that sink's index and specification.
 	sinks   map[uint32]outputSink
 	answers outputAnswers
 	// `received` is the newest output_seq. `cuts` holds the output_seq at the cut of each pending checkpoint. `covered` is the
@@ -70,7 +70,7 @@ func (x *session) beginOutput(f facts) {
 	x.s.cfg.Spools.Begin(h.ctx, out.host)
 }
 
-// publishedSinks returns the exactly-once sinks of a job by their uids.
+// publishedSinks returns the exactly-once sinks of a job, keyed by uid.
 func publishedSinks(spec *holdfastv1.JobSpec) map[string]*holdfastv1.SinkSpec {
 	out := map[string]*holdfastv1.SinkSpec{}
 	for _, o := range spec.GetOperators() {
@@ -81,7 +81,7 @@ func publishedSinks(spec *holdfastv1.JobSpec) map[string]*holdfastv1.SinkSpec {
 	return out
 }
 
-// awaitOutputRoom stops reading a stream while the disk cannot keep up with its output.
+// awaitOutputRoom stops reading a stream while the disk cannot keep up with the stream's output.
 func (x *session) awaitOutputRoom() {
 	x.mu.Lock()
 	out, ctx := x.hold.output, x.hold.ctx
@@ -185,7 +185,8 @@ func (x *session) outputKept(token, through uint64) {
 	}
 }
 
-// `answered` records an acknowledgement, and tells the client the sequence number up to which all its output is acknowledged.
+// `answered` records an acknowledgement, and tells the client the sequence number up to which all of the client's output is
+// acknowledged.
 func (out *heldOutput) answered(by int, through uint64) {
 	if all := out.answers.answered(by, through); all > 0 {
 		out.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_SinkAck{SinkAck: &holdfastv1.SinkAck{
@@ -205,8 +206,8 @@ func (x *session) outputFailed(token uint64, e *holdfastv1.Error) {
 }
 
 const (
-	// maxOutputsInFlight is the most unacknowledged output messages that a client may have (limits.outputs_in_flight). It applies
-	// in full to a job whose output units can be written to files.
+	// maxOutputsInFlight is the most unacknowledged output messages that a client may have (limits.outputs_in_flight). The limit
+	// applies in full to a job whose output units can be written to files.
 	maxOutputsInFlight = 32
 	// outputMessageBytes is the approximate size of the output messages that clients send.
 	outputMessageBytes = 256 << 10
@@ -214,7 +215,7 @@ const (
 
 // outputsInFlight returns how many unacknowledged output messages a job's client may have. If the job's subtasks exchange records,
 // the exchange's limit applies. If output units must be stored in the log, the limit is lowered so that a unit still fits after all
-// messages in flight have been added to it.
+// messages in flight have been added to the unit.
 func outputsInFlight(view *coordinator.View, jobID string) uint32 {
 	spec, limit := view.Describe(jobID).GetSpec(), maxOutputsInFlight
 	if coordinator.LargestRegion(spec) > 0 {

@@ -7,7 +7,7 @@ const (
 )
 
 // outputAnswers merges the acknowledgements of the two destinations of output: the sinks and the edges. A SinkAck is cumulative, so
-// it may cover only output that both have acknowledged.
+// it may cover only output that both destinations have acknowledged.
 type outputAnswers struct {
 	open    []openOutput // starts at the oldest unacknowledged output
 	through [2]uint64

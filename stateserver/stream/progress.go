@@ -42,7 +42,8 @@ func (x *session) onProgress(p *holdfastv1.SourceProgress) {
 	x.measure(p)
 }
 
-// onInHand records the attempt's current record. r is nil if there is none, or the client does not report it. The caller holds mu.
+// onInHand records the attempt's current record. r is nil if there is no current record, or if the client does not report that
+// record. The caller holds mu.
 func (x *session) onInHand(r *holdfastv1.RecordPlace, attempt uint64) {
 	if x.hold.subtask == 0 || attempt != x.hold.attempt || proto.Equal(r, x.hold.inHand) {
 		return
@@ -62,7 +63,7 @@ func (x *session) inHand() *internalv1.RecordInHand {
 	}
 }
 
-// recordCounts holds the number of processed records, and how many of them failed.
+// recordCounts holds the number of processed records, and how many of those records failed.
 type recordCounts struct{ records, failed uint64 }
 
 func (h *Sessions) countRecords(of sourceKey, n recordCounts) {
@@ -118,7 +119,8 @@ func (h *Sessions) Sources() []Source {
 	return out
 }
 
-// `totals` returns the totals that the client reported plus this host's notices, trimmed to their size limits. The caller holds mu.
+// `totals` returns the totals that the client reported plus this host's notices. Both are trimmed to their size limits. The caller
+// holds mu.
 func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	reported = slices.Concat(reported, x.hold.notices)
 	if len(reported) == 0 || !feature.OperatorTotals.EnabledAt(x.node.ClusterVersion()) {

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// recv reads the stream until it ends. It never waits for the log.
+// recv reads the stream until the stream ends. recv never waits for the log.
 func (x *session) recv(stream holdfastv1.OperatorService_RunServer) {
 	for {
 		m, err := stream.Recv()

@@ -14,7 +14,7 @@ type relocation struct {
 	x *session
 	// sentAway is set once the client has been asked to move, for any reason.
 	sentAway atomic.Bool
-	// sentHome is set once the client has been asked to move to the node that holds its job's state. `drained` is set once the
+	// sentHome is set once the client has been asked to move to the node that holds the job's state. `drained` is set once the
 	// client has been told that this node is stopping.
 	sentHome, drained bool
 	// standsSince is when the stream was first seen to be a standby that may have to leave.
@@ -64,7 +64,7 @@ func (r *relocation) goHome(f facts) {
 	}
 	to := f.home
 	if to == "" && len(f.neededAt) > 0 && r.x.s.sessions.rank(r.x) >= f.neededHere && r.hasStood() {
-		// No node knows where other streams are going, so a random choice spreads them eventually.
+		// No node knows where other streams are going, so a random choice spreads the streams eventually.
 		to = f.neededAt[rand.IntN(len(f.neededAt))]
 	}
 	if to == "" {
@@ -74,8 +74,8 @@ func (r *relocation) goHome(f facts) {
 	r.sendAway(to, "the state of the subtask that waits is on another node")
 }
 
-// standsFor is how long a stream must have been a standby before it is sent to another node, when a region's state is spread over
-// several nodes.
+// standsFor is how long a stream must have been a standby before it is sent to another node. The wait applies when a region's state
+// is spread over several nodes.
 const standsFor = 200 * time.Millisecond
 
 // hasStood reports whether the stream has been a standby for long enough to leave, and otherwise schedules another check for that

@@ -25,7 +25,7 @@ const (
 		"so that the watermark waits for a silent partition"
 )
 
-// revisionRoom keeps windows and joins from filling their state with data that they keep only for revisions (rule T4).
+// revisionRoom keeps windows and joins from filling their state with data that is retained only for revisions (rule T4).
 type revisionRoom struct {
 	x *session
 	// `operators` lists the chain's operators that retain any state based on data time.

@@ -40,7 +40,7 @@ const maxUIDs, maxUIDBytes = coordinator.MaxOperators, 128
 // resumePause is how long a resume waits before retrying after it proposed an outdated token.
 const resumePause = 20 * time.Millisecond
 
-// lastWord is how long an ending stream waits for the client to read the queued messages before it closes.
+// lastWord is how long an ending stream waits for the client to read the queued messages before the stream closes.
 const lastWord = time.Second
 
 var errJobEnded = errors.New("the job ended")
@@ -49,14 +49,15 @@ var errJobEnded = errors.New("the job ended")
 type Config struct {
 	// HeartbeatInterval and SessionTimeout are sent to workers.
 	HeartbeatInterval, SessionTimeout time.Duration
-	// States holds the working state of the attempts on this host, and Spools holds their output.
+	// States holds the working state of the attempts on this host, and Spools holds the output of those attempts.
 	States *hosting.States
 	Spools *output.Spools
 	// Exchange moves records between subtasks.
 	Exchange *exchange.Exchange
 	// Unfit returns the reason why this node cannot serve workers now, or nil if it can.
 	Unfit func() *holdfastv1.Error
-	// AwaitCaughtUp waits briefly for a newly started node to catch up with the log, and returns an error if it has not.
+	// AwaitCaughtUp waits briefly for a newly started node to catch up with the log, and returns an error if the node does not
+	// catch up.
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
 	// FindJob asks the leader for a job. It returns an error if the job does not exist.
 	FindJob func(ctx context.Context, job string) (id string, err error)
@@ -115,7 +116,7 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	// Finish resuming before the stream is reported to the leader. Otherwise the stream would look like a standby, and be given a
 	// second subtask.
 	x.resume()
-	// Send nothing if the stream ended before the outcome of its resume was known; the client learns the outcome on its next
+	// Send nothing if the stream ended before the outcome of the resume was known; the client learns the outcome on the next
 	// stream. Reading the state now would wrongly report the attempt as ended.
 	if x.ctx.Err() == nil {
 		o.sessions.add(x)
@@ -275,8 +276,9 @@ func (x *session) cause() error {
 	return status.Error(codes.Unavailable, err.Error())
 }
 
-// giveUp records in the log that an attempt has ended, after its own worker has reported a broken stream. The subtask then need not
-// wait for its host to time out. An error means that the log was not reached; the client will then report the broken stream again.
+// giveUp records in the log that an attempt has ended, after the attempt's own worker has reported a broken stream. The subtask
+// then need not wait for its host to time out. An error means that the log was not reached; the client will then report the broken
+// stream again.
 func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfastv1.Error {
 	if v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING {
 		return nil
@@ -291,8 +293,8 @@ func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfa
 	return e
 }
 
-// resume handles Hello.resume: either the attempt moves to this stream, or the client learns the current token. It proposes with
-// the token that this node has applied, and retries while that token is outdated.
+// resume handles Hello.resume: either the attempt moves to this stream, or the client learns the current token. The resume is
+// proposed with the token that this node has applied, and is retried while that token is outdated.
 func (x *session) resume() {
 	attempt := x.hello.GetResume().GetAttempt()
 	if attempt == 0 {

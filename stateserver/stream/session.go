@@ -66,7 +66,7 @@ type session struct {
 	moves  relocation
 	// `stopped` is set if the client closed the stream without being asked to leave.
 	stopped atomic.Bool
-	// `assignment` describes the assignment of the newest token. Only the `follow` goroutine uses it.
+	// `assignment` describes the assignment of the newest token. Only the `follow` goroutine uses this field.
 	assignment assignment
 
 	mu     sync.Mutex
@@ -76,14 +76,14 @@ type session struct {
 	tokens []uint64
 	// `agent` is the name of the agent that the stream belongs to, or "".
 	agent string
-	// `sought` maps unanswered seek requests to the channels that wait for their answers.
+	// `sought` maps each unanswered seek request to the channel that waits for the answer.
 	sought      map[uint64]chan<- *holdfastv1.SplitsFound
 	soughtCount uint64
-	// `resuming` is the attempt that Hello.resume named. It is reset once the resume has succeeded or failed.
+	// `resuming` is the attempt that Hello.resume named. The field is reset once the resume has succeeded or failed.
 	resuming uint64
 	peeks    []*peek
 	// lastIndex is the index of the subtask that the stream held most recently. Samples from that subtask may still arrive after
-	// the stream has lost it.
+	// the stream has lost the subtask.
 	lastIndex uint32
 }
 
@@ -115,7 +115,7 @@ type held struct {
 	index      uint32 // of the subtask
 	flow       flow
 	probed     probed
-	// inHand is the record that the client reports it is processing, if it reports records.
+	// inHand is the record that the client is processing, according to the client's reports. Not every client reports records.
 	inHand      *holdfastv1.RecordPlace
 	inHandSince time.Time
 
@@ -220,8 +220,8 @@ func (x *session) take(f facts, nextSeq uint64) {
 	}
 }
 
-// drop makes the stream a standby. Pending proposals are abandoned; if they are applied anyway, the log checks their tokens. The
-// caller holds mu.
+// drop makes the stream a standby. Pending proposals are abandoned; if such a proposal is applied anyway, the log checks its token.
+// The caller holds mu.
 func (x *session) drop() {
 	if x.hold.cancel != nil {
 		x.hold.cancel()

@@ -37,7 +37,7 @@ type Sessions struct {
 
 type claim struct{ job, operator string }
 
-// `ended` holds the record that a stream was processing when it ended.
+// `ended` holds the record that a stream was processing when the stream ended.
 type ended struct {
 	inHand *internalv1.RecordInHand
 	at     time.Time
@@ -97,7 +97,7 @@ func (h *Sessions) remove(s *session) {
 	}
 }
 
-// keepInHand remembers the record that a stream was processing when it ended, unless this node sent the stream away.
+// keepInHand remembers the record that a stream was processing when the stream ended, unless this node sent the stream away.
 func (h *Sessions) keepInHand(s *session) {
 	if s.moves.sentAway.Load() {
 		return
@@ -152,7 +152,7 @@ func (h *Sessions) IsDraining() bool {
 	return draining(h.draining.Load()) != never
 }
 
-// Usage counts the streams of this host and the requests that wait in them.
+// Usage counts the streams of this host and the requests that wait in those streams.
 type Usage struct{ Holding, Standby, InFlight, Bytes, Gets int }
 
 // Usage returns the current counts over all streams.
@@ -223,8 +223,8 @@ func recent(since map[string]time.Time) (ids []string) {
 	return ids
 }
 
-// Drain asks every current and future stream to go to another node. If closing a stream would end its attempt, the stream is asked
-// only after the leader has ended that attempt at a checkpoint.
+// Drain asks every current and future stream to go to another node. If closing a stream would end the stream's attempt, the stream
+// is asked only after the leader has ended that attempt at a checkpoint.
 func (h *Sessions) Drain() { h.drain(atCheckpoint) }
 
 // GoAway is like Drain, but does not wait for a checkpoint.

@@ -57,10 +57,10 @@ func (t *heldTime) followSink(f facts) {
 	t.tell()
 }
 
-// cutMark returns the newest watermark that the client had passed on at a cut, or nil if it is not needed. `at` is the event time
-// of the cut. The watermark is needed by a source that follows a sink, and by a chain that is later split while timers are due. The
-// result is marked idle only if the input has been idle ever since the previous cut; otherwise a writer with occasional records
-// would never advance time.
+// cutMark returns the newest watermark that the client had passed on at a cut. `at` is the event time of the cut. A source that
+// follows a sink needs this watermark, and so does a chain that is later split while timers are due. cutMark returns nil if the
+// watermark is not needed. The result is marked idle only if the input has been idle ever since the previous cut; otherwise a
+// writer with occasional records would never advance time.
 func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {
 	if t == nil {
 		return nil

@@ -91,7 +91,7 @@ func (x *logState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePar
 	x.proposeFrame(f.Seq, &internalv1.Command{Command: &internalv1.Command_Finish{Finish: end}})
 }
 
-// proposeFrame puts a frame with a seq into the log, in the order of the stream, and answers it.
+// proposeFrame puts a frame with a seq into the log, in the order of the stream, and answers the frame.
 func (x *logState) proposeFrame(seq uint64, c *internalv1.Command) {
 	b, err := proto.Marshal(c)
 	if err != nil {
@@ -131,7 +131,7 @@ func (x *logState) get(g *holdfastv1.Get) {
 	log := func(read func(st keyed.Subtask, cfg *keyedstate.SpaceConfig) error) error {
 		return x.readLog(subtask, g.FencingToken, read)
 	}
-	// The channel has room, because only this goroutine sends on it.
+	// The channel has room, because only this goroutine sends on the channel.
 	x.gets.calls <- &getCall{
 		get: g, size: size, atLeast: x.hold.ackedAt, after: after, ctx: x.hold.ctx, came: time.Now(), byPartition: x.hold.shape.byPartition,
 		read: func(r keysRead, vals *keyedstate.Values) error {

@@ -47,7 +47,7 @@ func (t *Tracer) Follow(ctx context.Context, node Node) {
 	}
 }
 
-// `progress` maps each job's id to its newest traced checkpoint. It is nil if the node has just become leader.
+// `progress` maps each job's id to that job's newest traced checkpoint. The map is nil if the node has just become leader.
 type progress map[string]uint64
 
 // advance finds the checkpoints that were decided since the last call.

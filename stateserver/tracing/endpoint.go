@@ -35,8 +35,8 @@ func newExporter(endpoint *url.URL) (sdktrace.SpanExporter, error) {
 	return &either{asGiven, asBase}, err
 }
 
-// `either` sends the spans to whichever of two URLs accepts them, because a path such as /otlp may be a base URL, or the
-// collector's own path for traces. The batch processor never calls it concurrently.
+// `either` sends the spans to whichever of two URLs accepts them. There are two URLs because a path such as /otlp may be a base
+// URL, or the collector's own path for traces. The batch processor never calls this exporter concurrently.
 type either struct{ first, second sdktrace.SpanExporter }
 
 // ExportSpans implements sdktrace.SpanExporter.

@@ -108,7 +108,7 @@ func (t *Tracer) subtask(at place, i interval, a, was *holdfastv1.SubtaskAck, be
 }
 
 // `offsets` lists the splits that have moved, as "topic-partition FROM..TO". The offset TO was not read yet, and FROM is empty if
-// it is unknown.
+// that offset is unknown.
 func offsets(before, after []*holdfastv1.Position) (moved []string) {
 	split := func(p *holdfastv1.Position) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 	from := map[string]string{}

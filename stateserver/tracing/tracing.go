@@ -1,9 +1,10 @@
-// Package tracing exports OpenTelemetry traces. Each checkpoint has one trace, from the first poll of its records to the commit of
-// their output.
+// Package tracing exports OpenTelemetry traces. Each checkpoint has one trace, from the first poll of the checkpoint's records to
+// the commit of the resulting output.
 //
-// Records carry no trace context, and programs are not involved. The leader builds its spans from the subtasks' acknowledgements,
-// and the node that publishes a sink adds the commit. Both derive the ids from job and checkpoint, so they agree on the trace and
-// its sampling. The price is that the time between two cuts is a single span, however many polls happen in that time.
+// Records carry no trace context, and programs are not involved. The leader builds spans from the subtasks' acknowledgements, and
+// the node that publishes a sink adds the commit. Both nodes derive the ids from the job and the checkpoint, so they agree on the
+// trace and on whether that trace is sampled. The price is that the time between two cuts is a single span, however many polls
+// happen in that time.
 package tracing
 
 import (
@@ -74,7 +75,8 @@ func (t *Tracer) Close() {
 	_ = t.provider.Shutdown(ctx) // the exporter has logged why
 }
 
-// loggedExporter logs when the collector becomes unreachable and when it recovers. One goroutine calls it.
+// loggedExporter logs when the collector becomes unreachable and when the collector recovers. Only one goroutine calls a
+// loggedExporter.
 type loggedExporter struct {
 	sdktrace.SpanExporter
 	log     *slog.Logger
@@ -94,7 +96,7 @@ func (e *loggedExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadO
 	return nil
 }
 
-// A `place` identifies a span by its checkpoint and its part of the trace. The root has no part.
+// A `place` identifies a span by the checkpoint and by the part of the trace that the span belongs to. The root span has no part.
 type place struct {
 	jobID      string
 	checkpoint uint64

@@ -82,7 +82,7 @@ func (d *Decoder) HasPlaces() bool {
 	return d.OperatorState != nil && d.OperatorState.GetMode() != holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
 }
 
-// Entry is a decoded entry. The command line and the REST API output its JSON encoding.
+// Entry is a decoded entry. The command line and the REST API output the entry's JSON encoding.
 type Entry struct {
 	// Subtask is set for an operator state. Place is also set if that state is a list.
 	Subtask *uint32 `json:"subtask,omitempty"`

@@ -71,7 +71,7 @@ func (m Map) String() string {
 	return "{" + strings.Join(parts, ", ") + "}"
 }
 
-// `element` formats an element of a list or map. Text is quoted so that its end is unambiguous.
+// `element` formats an element of a list or map. Text is quoted to show where the text ends.
 func element(v any) string {
 	if s, ok := v.(string); ok {
 		return fmt.Sprintf("%q", s)
@@ -114,8 +114,8 @@ func DecodeState(d *holdfastv1.StateDescriptor, raw []byte) (any, Updated, error
 	return v, Updated{moment(at)}, err
 }
 
-// decodeVersioned decodes a value by the type that it was written with. In a state with migrations, each value starts with its
-// version.
+// decodeVersioned decodes a value according to the type with which the value was written. In a state with migrations, each value
+// starts with its version.
 func decodeVersioned(d *holdfastv1.StateDescriptor, raw []byte) (any, error) {
 	typ := d.GetType()
 	if len(d.GetMigrates()) > 0 {

@@ -1,5 +1,5 @@
 // Package values converts state keys and values to and from text, according to the types of docs/protocol.md (5.9) and the stored
-// form of windows and joins (16.2). The console, the command line and REST all read state through its [Decoder].
+// form of windows and joins (16.2). The console, the command line and REST all read state through this package's [Decoder].
 package values
 
 import (
@@ -127,7 +127,7 @@ func misfit(typ string, raw []byte) error {
 	return fmt.Errorf("%d bytes are not a valid %s", len(raw), typ)
 }
 
-// NotFinite is NaN, +Inf or -Inf. JSON has no such numbers, so it is encoded as a string.
+// NotFinite is NaN, +Inf or -Inf. JSON has no such numbers, so a NotFinite is encoded as a string.
 type NotFinite string
 
 // Hex holds bytes as hexadecimal digits.
@@ -147,8 +147,8 @@ func plainJSON(text json.RawMessage) json.RawMessage {
 // A `decimal` is encoded as a string in JSON, but is printed without quotes in text.
 type decimal string
 
-// exactValue replaces the objects that pythonScalar matches with strings, as in rows, because readers of JSON would round a number
-// and drop its trailing zeros.
+// exactValue turns each object that matches pythonScalar into a string, as is done in rows. Otherwise readers of JSON would round a
+// number and drop its trailing zeros.
 func exactValue(text json.RawMessage) any {
 	text = bytes.TrimSpace(text)
 	if m := pythonScalar.FindSubmatch(text); m != nil && len(m[0]) == len(text) && m[1] != nil {

@@ -30,7 +30,7 @@ const (
 	formerWindows = "windows"
 )
 
-// contentType returns the type of the state's accumulators, or else of its values.
+// contentType returns the type of the state's accumulators, or else of the state's values.
 func (d *Decoder) contentType() (string, form) {
 	if d.Operator.GetDefinition().GetWindows() == nil || d.Value.GetType() != Bytes {
 		return d.Value.GetType(), plainValues
@@ -90,8 +90,8 @@ func (d *Decoder) split(typ string, f form, raw []byte) (stored []window.Stored,
 	return stored, nil
 }
 
-// `bounds` returns the fields that show the range of an accumulator. For sliding windows that share accumulators, it shows the
-// range of the shared slice, because only the program can merge slices into windows.
+// `bounds` returns the fields that show the range of an accumulator. For sliding windows that share accumulators, the fields show
+// the range of the shared slice, because only the program can merge slices into windows.
 func (d *Decoder) bounds(f form, w window.Window) Map {
 	switch defined := d.Operator.Definition.Windows; {
 	case defined.Count > 0:
@@ -102,7 +102,7 @@ func (d *Decoder) bounds(f form, w window.Window) Map {
 	return Map{{"start", Time(w.Start)}, {"end", Time(w.End)}}
 }
 
-// `aggregates` decodes an accumulator, and names its parts.
+// `aggregates` decodes an accumulator, and names the accumulator's parts.
 func (d *Decoder) aggregates(typ string, f form, raw []byte) (Map, error) {
 	defined := d.Operator.Definition.Aggregates
 	if typ == named {
@@ -146,7 +146,7 @@ func namedAggregates(defined []*holdfastv1.AggregateDefinition, raw []byte) (all
 	return all, nil
 }
 
-// `result` turns the accumulator of a built-in aggregate into its result.
+// `result` turns the accumulator of a built-in aggregate into the aggregate's result.
 func result(kind string, accumulator any) any {
 	text, isJSON := accumulator.(json.RawMessage)
 	if !isJSON {

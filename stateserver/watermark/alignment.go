@@ -7,7 +7,7 @@ import (
 
 // `believed` and `stalled` are timeouts that keep alignment from stopping a job. Members ignore a report that is older than
 // `believed`. They also ignore an unpaused source whose time has not advanced for the duration `stalled`. Such a source's broker
-// may be down, or its output may be blocked by the very members that wait for it.
+// may be down, or its output may be blocked by the very members that wait for that source.
 const believed, stalled = 3 * time.Second, 10 * time.Second
 
 // Member is a source subtask of an alignment group.
@@ -39,7 +39,7 @@ func (m *Member) Waits(mark Mark, now time.Time) bool {
 	return waits
 }
 
-// Time returns the event time that other members must wait for, or End if they need not wait.
+// Time returns the event time that other members must wait for, or End if there is no need to wait.
 func (m *Member) Time(now time.Time) int64 {
 	if m.mark.Idle || now.Sub(m.since) >= stalled {
 		return End

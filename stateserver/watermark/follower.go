@@ -6,12 +6,12 @@ import (
 )
 
 // `follower` holds the state of a source that reads the output of a sink of the same job. The source advances to one of the sink's
-// event times once it has read everything that the sink had written by that time.
+// event times once the source has read everything that the sink had written by that time.
 type follower struct {
-	// `written` is the minimum time over the sink's subtasks. It is nil until they have reported.
+	// `written` is the minimum time over the sink's subtasks. The field is nil until those subtasks have reported.
 	written *Least
-	// `ahead` lists the times of the sink that the source has yet to reach, earliest first. It never contains the end of time,
-	// because the topic has its own end.
+	// `ahead` lists the times of the sink that the source has yet to reach, earliest first. The list never contains the end of
+	// time, because the topic has its own end.
 	ahead []Mark
 }
 
@@ -54,8 +54,8 @@ func (s *Source) Reached(at int64) {
 	f.ahead = slices.DeleteFunc(f.ahead, func(m Mark) bool { return m.Time <= at })
 }
 
-// AtEnd returns the event time that the source reaches once it has read everything that its splits currently contain. It returns
-// None if that time is no later than its current time.
+// AtEnd returns the event time that the source reaches once it has read everything that its splits currently contain. AtEnd returns
+// None if that time is no later than the source's current time.
 func (s *Source) AtEnd() int64 {
 	if s.follows == nil || len(s.follows.ahead) == 0 {
 		return None

@@ -8,16 +8,16 @@ import (
 type Strategy struct {
 	// Delay is the maximum out-of-orderness: how far a record's timestamp may be behind that of a preceding record.
 	Delay time.Duration
-	// Idle is how long a split must be fully read before it stops holding back the watermark. Quiet is how long a split must be
-	// fully read before its time advances with the clock; 0 means never.
+	// Idle is how long a split must stay fully read before the split stops holding back the watermark. Quiet is how long a split
+	// must stay fully read before the split's time advances with the clock; 0 means never.
 	Idle, Quiet time.Duration
 	// Settle is how long all splits must be at their ends before time advances to the newest split's time; 0 means never.
 	Settle time.Duration
 	// MaxIdleLag is how long a silent split holds back data time while others deliver. If 0, data time equals the watermark.
 	MaxIdleLag time.Duration
-	// Strict lets timestamps advance time even if they are ahead of the clock.
+	// Strict lets timestamps advance time even if those timestamps are ahead of the clock.
 	Strict bool
-	// Loads is set if the source reads a table. Time then does not advance until the client has reported its splits.
+	// Loads is set if the source reads a table. Time then does not advance until the client has reported the source's splits.
 	Loads bool
 	// Lists is set for a source that finds its input by listing files, and Interval is the time between two listings.
 	Lists    bool
@@ -49,8 +49,8 @@ type split struct {
 	// `read` is the highest timestamp that was processed, and `newest` is the highest timestamp that advances time. Both may be
 	// None.
 	read, newest int64
-	// `shown` is the newest timestamp for data time. A timestamp ahead of the clock counts as the moment when it was read.
-	// `reported` is the value that the client last reported.
+	// `shown` is the newest timestamp for data time. A timestamp ahead of the clock is replaced by the moment when its record was
+	// read. `reported` is the value that the client last reported.
 	shown, reported int64
 	atEnd, vacant   bool
 	since           time.Time // when the split was read to its end
@@ -72,8 +72,8 @@ func (s *Source) Add() {
 	s.least.Add(Input{})
 }
 
-// Restore adds a split with the highest timestamp that it had in the restored snapshot, or None if it had no record. Until the
-// split delivers records again, the split holds data time at the restored value.
+// Restore adds a split from the restored snapshot. `newest` is the split's highest timestamp in that snapshot, or None if the split
+// had no record. Until the split delivers records again, the split holds data time at the restored value.
 func (s *Source) Restore(newest int64, now time.Time) {
 	s.Add()
 	if newest == None || !s.strategy.Strict && newest > now.Add(mostAhead).UnixMilli() {
@@ -94,14 +94,14 @@ func (s *Source) Newest(i int) int64 { return s.splits[i].read }
 
 // Progress is how far a split has been read.
 type Progress struct {
-	// Newest is the highest timestamp that was processed, or None. Shown is like Newest, except that timestamps that were ahead of
-	// the clock count as the moment when they were read.
+	// Newest is the highest timestamp that was processed, or None. Shown is like Newest, except that a timestamp that was ahead of
+	// the clock is replaced by the moment when its record was read.
 	Newest, Shown int64
 	// AtEnd is set if the split has been read to its end.
 	AtEnd bool
 	// Unordered is set while older records are still to come, so that the timestamps do not move time yet.
 	Unordered bool
-	// Vacant is set if the source has input, but none of it has belonged to this split.
+	// Vacant is set if the source has input, but none of that input has belonged to this split.
 	Vacant bool
 }
 
@@ -152,7 +152,7 @@ func (s *Source) waits(now time.Time) time.Duration {
 	return max(s.woke.Add(s.strategy.Idle/2).Sub(now), 0)
 }
 
-// Raise moves the watermark and data time forward to the given mark, unless they are already past it.
+// Raise moves the watermark and data time forward to the given mark. A time that is already past the mark stays unchanged.
 func (s *Source) Raise(to Mark) { s.least.Raise(to) }
 
 // Last notes that every record of a bounded source is processed. The watermark goes to the end of time, and data time to the slowest split
@@ -215,7 +215,7 @@ func (s Strategy) latest(now time.Time) int64 {
 // HeldBackBy returns the split that held back the watermark at the last call of Mark, or -1.
 func (s *Source) HeldBackBy() int { return s.least.HeldBackBy() }
 
-// Next returns how soon the mark may change without any new progress, or 0 if it will not.
+// Next returns how soon the mark may change without any new progress, or 0 if the mark will not change.
 func (s *Source) Next(now time.Time) (wait time.Duration) {
 	if s.end != nil {
 		return 0

@@ -88,7 +88,7 @@ func (m Mark) Before(earlier Mark) Mark {
 // Start is the mark before anything is known.
 var Start = Mark{Time: None}
 
-// Role says whether an input can advance the watermark, and whether it can hold the watermark back.
+// Role says whether an input can advance the watermark, and whether the input can hold the watermark back.
 type Role uint8
 
 const (
@@ -96,7 +96,7 @@ const (
 	Stream Role = iota
 	// VersionedTable is the table of an as-of join. It holds back time until all inputs have been idle long enough to be Settled.
 	VersionedTable
-	// PlainTable is the table of a plain table join. Once it is read, it neither advances nor holds back time.
+	// PlainTable is the table of a plain table join. Once the table has been read, it neither advances nor holds back time.
 	PlainTable
 )
 
@@ -158,7 +158,7 @@ func (l *Least) Set(input int, m Mark) {
 	}
 }
 
-// put stores a mark, and reports whether it is new.
+// put stores a mark, and reports whether the mark is new.
 func (l *Least) put(input int, m Mark) bool {
 	was, data := l.inputs[input], m.DataTime()
 	if was.Time == End {
@@ -169,7 +169,7 @@ func (l *Least) put(input int, m Mark) bool {
 	return l.inputs[input] != was
 }
 
-// Delivered records that an input has delivered records. Call it before setting the mark that results from those records.
+// Delivered records that an input has delivered records. Call Delivered before setting the mark that results from those records.
 func (l *Least) Delivered(input int, now time.Time) {
 	if l.data != nil && l.kinds[input].Role != PlainTable {
 		l.data.delivered(input, now)
@@ -216,7 +216,8 @@ func (l *Least) counts(input int) bool {
 	return l.inputs[input].Time != End && l.kinds[input].Role != PlainTable
 }
 
-// slowestSource finds the newest input of each source that is not a table, and returns the slowest of those, or -1.
+// slowestSource finds the newest input of each source that is not a table. It returns the slowest of those inputs, or -1 if there
+// is none.
 func (l *Least) slowestSource() (by, sources int) {
 	newest := map[string]int{}
 	for i, m := range l.inputs {
@@ -321,8 +322,9 @@ func (l *Least) goOn() {
 	l.raise(plus(l.stood, on))
 }
 
-// Raise moves the watermark and data time forward to the given mark, unless they are already past it. A job that has switched from
-// default time to strict time may start with data time behind the watermark. Data time then catches up with the records.
+// Raise moves the watermark and data time forward to the given mark. A time that is already past the mark stays unchanged. A job
+// that has switched from default time to strict time may start with data time behind the watermark. Data time then catches up with
+// the records.
 func (l *Least) Raise(to Mark) {
 	if l.data == nil && to.lags {
 		l.KeepDataTime(l.now.Time, 0)

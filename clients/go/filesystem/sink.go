@@ -14,7 +14,7 @@ import (
 // Sink writes rows to files, exactly once. Its methods return changed copies.
 type Sink struct{ to connector.Sink }
 
-// NewSink returns a sink that writes files into a directory. Serialize its values with holdfast.ToRow. The sink can also receive
+// NewSink returns a sink that writes files into a directory. Serialize the values with holdfast.ToRow. The sink can also receive
 // dead letters.
 func NewSink(directory string, f format.Format) *Sink {
 	return &Sink{*connector.NewSink(name, urlOf(directory), f)}

@@ -26,12 +26,12 @@ const name = "filesystem"
 type Source struct{ from connector.Source }
 
 // NewSource returns a source that reads a file, all files below a directory, or those that match a pattern such as "data/*.csv". It
-// reads each file once, and ends when it finds no more. Deserialize its records with holdfast.FromRow.
+// reads each file once, and ends when it finds no more. Deserialize the records with holdfast.FromRow.
 func NewSource(path string, f format.Format) *Source {
 	return &Source{*connector.NewSource(name, urlOf(path), f)}
 }
 
-// urlOf converts a path into an absolute URL. If that fails, it returns the path unchanged, and the nodes reject it.
+// urlOf converts a path into an absolute URL. If that fails, it returns the path unchanged, and the nodes later reject the path.
 func urlOf(path string) string {
 	absolute, err := filepath.Abs(path)
 	if err != nil || path == "" || strings.Contains(path, "://") {

@@ -1,5 +1,5 @@
-// Package format names the formats of files and of Kafka topics. A format is only a set of properties: the nodes validate them, and
-// do the decoding and encoding. The program reads and writes rows, with holdfast.FromRow and holdfast.ToRow.
+// Package format names the formats of files and of Kafka topics. A format is only a set of properties: the nodes validate the
+// properties, and do the decoding and encoding. The program reads and writes rows, with holdfast.FromRow and holdfast.ToRow.
 package format
 
 import (

@@ -14,7 +14,7 @@ import (
 // endOfTime is the last watermark.
 const endOfTime = math.MaxInt64
 
-// node plays the part of a cluster node for the program. It acts only while the test is blocked in one of its calls.
+// node plays the part of a cluster node for the program. It acts only while the test is blocked in a call to this package.
 type node struct {
 	test   *Test
 	stream *faketest.Stream
@@ -31,8 +31,8 @@ type node struct {
 	// the node waits for the program to forward both times.
 	reached, data int64
 	passing       bool
-	// `loading` is set until the join tables count as fully read. While it is set, the node sends no watermark when an attempt
-	// starts.
+	// `loading` is set until the join tables count as fully read. While `loading` is set, the node sends no watermark when an
+	// attempt starts.
 	loading        bool
 	operatorStates []*holdfastv1.OperatorState
 }

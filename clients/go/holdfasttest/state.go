@@ -21,7 +21,8 @@ type state struct {
 	values      map[uint32]map[string][]byte
 	// timers maps the id of each timer state to its time domain.
 	timers map[uint32]holdfast.TimeDomain
-	// lags maps the id of each data-time timer state to the amount by which its operator's data time trails the test's data time.
+	// lags maps the id of each data-time timer state to a lag: how far the data time of the operator that owns the state trails the
+	// test's data time.
 	lags map[uint32]int64
 }
 

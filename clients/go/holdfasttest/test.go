@@ -8,8 +8,8 @@
 //	words.Send("a", "b", "a")
 //	counts.Expect("a 1", "b 1", "a 2")
 //
-// The program runs as it does in a job, with the client's real state, limits and timers, against a node inside the test's process.
-// Each call on the test returns only after it has taken full effect.
+// The program runs against a node inside the test's process. It uses the client's real state, limits and timers, as it does in a
+// job. Each call on the test returns only after it has taken full effect.
 //
 // For a table join, the initial table consists of the rows that the test sends before it first advances the watermark or checks any
 // output. The values to be joined wait until these rows have been read.
@@ -121,7 +121,8 @@ func (test *Test) Watermark(time int64) {
 }
 
 // Quiet advances the watermark as a cluster's clock does when no records arrive. Windows close as with [Test.Watermark], but a
-// value that arrives later for such a window revises its result. Revisions stop once Watermark is called with a later time.
+// value that arrives later for such a window revises the window's result. Revisions stop once Watermark is called with a later
+// time.
 func (test *Test) Quiet(time int64) {
 	test.t.Helper()
 	n := test.start()

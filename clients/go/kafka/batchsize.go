@@ -104,7 +104,7 @@ func (b *batchSizes) setting(topic, name string) string {
 }
 
 // misdated builds the error for a record whose timestamp the topic has rejected. The error names the timestamp and the topic
-// setting that forbids it.
+// setting that forbids the timestamp.
 func (b *batchSizes) misdated(r *kgo.Record, at time.Time, err error) error {
 	name := "message.timestamp.before.max.ms"
 	if at.After(time.Now()) {

@@ -20,8 +20,8 @@ const (
 	commitTimeout = 30 * time.Second
 	retryEvery    = 250 * time.Millisecond
 	logEvery      = 10 * time.Second
-	// missingFor is how long brokers may report a topic as unknown before the source treats it as missing. News of a new topic
-	// takes a moment to reach every broker, and longer if the brokers are busy.
+	// missingFor is how long brokers may report a topic as unknown before the source treats the topic as missing. News of a new
+	// topic takes a moment to reach every broker, and longer if the brokers are busy.
 	missingFor = 5 * time.Second
 	// loginRefusedFor is how long the client retries a rejected login before it gives up. When secrets are rotated, the brokers
 	// learn of the change at different times.

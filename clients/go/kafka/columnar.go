@@ -214,7 +214,7 @@ func (k *columnar) committed(ctx context.Context, splits []source.Split) (map[To
 }
 
 // wake implements cluster. It joins and leaves the group, which makes the coordinator write a record. If the group has members,
-// `wake` does nothing: it must not disturb them, and they make the coordinator write anyway.
+// `wake` does nothing: the members must not be disturbed, and they make the coordinator write anyway.
 func (k *columnar) wake(ctx context.Context, topics []string) error {
 	groups, err := kadm.NewClient(k.kafka).DescribeGroups(ctx, k.group)
 	if err != nil || len(groups[k.group].Members) > 0 {

@@ -12,9 +12,9 @@ import (
 // confirmEvery is how often a reader checks that a topic without new records still has the same id, and so has not been recreated.
 const confirmEvery = 3 * time.Second
 
-// `confirmed` holds the positions up to which the records are known to come from the original topics. If a topic is deleted and
-// created again, librdkafka continues at the same offset. The topic ids are therefore checked after each read, before the records
-// or their positions are passed on. Otherwise a checkpoint would attribute the new topic's offsets to the old topic.
+// `confirmed` holds the positions up to which the records are known to come from the original topics. The topic ids are checked
+// after each read, before any records or positions are passed on. The check is needed because librdkafka continues at the same
+// offset if a topic is deleted and created again. A checkpoint would then attribute the new topic's offsets to the old topic.
 type confirmed struct {
 	positions []source.Position
 	at        time.Time

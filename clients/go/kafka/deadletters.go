@@ -14,7 +14,7 @@ var connectionProperties = []string{
 }
 
 // letterBytes is the producer's size limit for dead letters, set higher than the usual topic limit. A dead letter is larger than
-// its record, and only the topic's own limit should apply.
+// the record that failed, and only the topic's own limit should apply.
 const letterBytes = "10000000"
 
 // DeadLetterSink returns a sink for a topic on the cluster that the source reads. holdfast.DeadLetterTopic uses it.

@@ -15,7 +15,8 @@ func (s *Source) WithFormat(f format.Format) *Source {
 	return c
 }
 
-// WithFormat returns a sink whose rows the nodes encode, with the guarantee sink.ExactlyOnce. Serialize its values with holdfast.ToRow.
+// WithFormat returns a sink whose rows the nodes encode, with the guarantee sink.ExactlyOnce. Serialize the values with
+// holdfast.ToRow.
 func (s *Sink) WithFormat(f format.Format) *Sink {
 	c := s.WithDeliveryGuarantee(sink.ExactlyOnce)
 	c.properties = s.properties.with(f)

@@ -25,7 +25,7 @@ type place struct {
 	epoch  int32
 }
 
-// gap describes a split whose position does not match its log, and says where reading can continue.
+// gap describes a split whose position does not match the partition's log, and says where reading can continue.
 type gap struct {
 	split int
 	kind  source.Gap
@@ -144,7 +144,7 @@ func namesOf(splits []source.Split) (names []string) {
 }
 
 // gapsOf returns the gaps of the splits that have a start offset. It skips splits that have reached their stop offset, because
-// nothing more is read from them.
+// those splits are not read any further.
 func gapsOf(splits []source.Split, logs map[TopicPartition]*partitionLog) (gaps []gap) {
 	for i, sp := range splits {
 		if !sp.Resolved || atStop(sp, sp.StartOffset) {

@@ -34,7 +34,7 @@ func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOption
 		if err := s.create(ctx, c, admin); err != nil {
 			return err
 		}
-		// Also report a topic that an earlier call created, because that call's answer may have been lost with its stream.
+		// Also report a topic that an earlier call created, because that call's answer may have been lost when a stream broke.
 		if id := s.created.Load(); id != nil && options.Created != nil {
 			options.Created(s.topic.name, *id)
 		}

@@ -28,8 +28,8 @@ const (
 	ResetNone     OffsetResetStrategy = "none"
 )
 
-// OffsetsInitializer says where reading starts or stops, like Flink's class of the same name. It is evaluated once, when the job
-// discovers its splits, and not when the job is restored.
+// OffsetsInitializer says where reading starts or stops, like Flink's class of the same name. An OffsetsInitializer is evaluated
+// once, when the job discovers its splits, and not when the job is restored.
 type OffsetsInitializer struct {
 	mode      mode
 	timestamp int64
@@ -68,7 +68,7 @@ func Timestamp(millis int64) OffsetsInitializer {
 }
 
 // Offsets selects the given offset in each partition. As in Flink, a partition that is not listed starts at the group's committed
-// offset, or else at its first offset. When used as a bound, an unlisted partition stops at its end.
+// offset, or else at the partition's first offset. If the offsets are used as a bound, an unlisted partition is read to its end.
 func Offsets(offsets map[TopicPartition]int64) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeSpecific, offsets: maps.Clone(offsets)}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// `owned` lists the librdkafka consumer properties that the source sets itself, each with its value and the reason. A program may
-// set these properties, but only to the same values.
+// `owned` lists the librdkafka consumer properties that the source sets itself, with the value of each property and the reason for
+// that value. A program may set these properties, but only to the same values.
 var owned = map[string]struct{ value, why string }{
 	"enable.auto.commit":            {"false", "positions belong to checkpoints"},
 	"auto.commit.enable":            {"false", "positions belong to checkpoints"},

@@ -11,7 +11,7 @@ import (
 )
 
 // publishedSpec returns the specification of a sink whose output the nodes publish. The nodes get the producer's properties from
-// it, and the node that accepts the job validates them.
+// the specification, and the node that accepts the job validates the properties.
 func (s *Sink) publishedSpec() (sink.Spec, error) {
 	var secrets []string
 	for _, name := range slices.Sorted(maps.Keys(s.properties)) {

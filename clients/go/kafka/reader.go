@@ -166,11 +166,11 @@ func (r *reader) failed(ctx context.Context, err error) error {
 	return nil
 }
 
-// compareEvery is how often a reader checks for a partition that it expects, but that the topic does not have yet.
+// compareEvery is how often a reader checks for an expected partition that the topic does not have yet.
 const compareEvery = 5 * time.Second
 
-// `compare` checks whether the partitions are still the ones that the reader started with. If they are, `compare` returns an error
-// that wraps `cause`. Otherwise it returns an error that describes the change.
+// `compare` checks whether the partitions are still the ones that the reader started with. If the partitions are unchanged,
+// `compare` returns an error that wraps `cause`. Otherwise it returns an error that describes the change.
 func (r *reader) compare(ctx context.Context, cause error) error {
 	now := slices.Clone(r.splits)
 	for i, p := range r.Positions(nil) {

@@ -10,8 +10,8 @@ import (
 )
 
 // prepare finds a start offset for each split that has none, and checks the other splits against the partitions' logs. For a split
-// that already has a start offset, a gap is an error unless a user has accepted it. Splits that have reached their stop offset are
-// not checked, because nothing more is read from them.
+// that already has a start offset, a gap is an error unless a user has accepted the gap. Splits that have reached their stop offset
+// are not checked, because they are not read any further.
 func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap bool, resolve func(context.Context, []source.Split, map[TopicPartition]*partitionLog) error) error {
 	reads := func(sp source.Split) bool { return !sp.Resolved || !atStop(sp, sp.StartOffset) }
 	logs, err := c.logs(ctx, where(splits, reads))
@@ -140,8 +140,8 @@ func (c *client) reportSkipped(records map[string]int64) {
 	}
 }
 
-// startNew starts the splits that are not in `known` at their first available offset, so that records written before their
-// discovery are read too.
+// startNew starts each split that is not in `known` at its first available offset, so that records written before the split was
+// discovered are read too.
 func (c *client) startNew(ctx context.Context, splits, known []source.Split) error {
 	have := map[TopicPartition]bool{}
 	for _, sp := range known {

@@ -1,7 +1,8 @@
 // Package kafka is the Kafka source and sink.
 //
 // Checkpoints store the source's positions, so partitions are assigned with explicit offsets. The consumer group's offsets are
-// committed with each checkpoint, for monitoring and for the group's next job. A job that has a checkpoint ignores them.
+// committed with each checkpoint, for monitoring and for the group's next job. A job that has a checkpoint ignores the group's
+// offsets.
 package kafka
 
 import (
@@ -142,8 +143,8 @@ func (s *Source) WithStartingOffsets(o OffsetsInitializer) *Source {
 }
 
 // WithBounded returns the source with a stopping point, like Flink's setBounded. The stop offsets are fixed when the job discovers
-// its splits, and stay the same across restarts. When they are reached, the job takes a last checkpoint, if it has checkpoints,
-// and is FINISHED.
+// its splits, and stay the same across restarts. When the source reaches the stop offsets, the job takes a last checkpoint (if
+// checkpoints are enabled) and is FINISHED.
 func (s *Source) WithBounded(o OffsetsInitializer) *Source {
 	c := *s
 	c.stopping = &o
@@ -163,7 +164,8 @@ func (s *Source) startingOffsets() (OffsetsInitializer, error) {
 }
 
 // AsTable returns the source configured as the table of a join. A join needs all rows, so the source starts at the earliest
-// offsets, unless WithStartingOffsets or auto.offset.reset selects another starting point. TableJoin and TableJoinAsOf call it.
+// offsets, unless WithStartingOffsets or auto.offset.reset selects another starting point. TableJoin and TableJoinAsOf call
+// AsTable.
 func (s *Source) AsTable() source.Source {
 	c := *s
 	c.table = true
@@ -227,7 +229,7 @@ func (s *Source) Spec() (source.Spec, error) {
 }
 
 // spec returns the source's specification. It includes only the properties in shownOfSource, because the specification goes into
-// the replicated log and the others may contain secrets.
+// the replicated log and the other properties may contain secrets.
 func (s *Source) spec() source.Spec {
 	p := s.properties.only(shownOfSource)
 	if s.format != nil {
@@ -349,7 +351,7 @@ func (s *Source) Open(ctx context.Context, options source.OpenOptions) (source.R
 	return r, nil
 }
 
-// withoutSecrets removes the values of secret properties from an error, so that it can be logged.
+// withoutSecrets removes the values of secret properties from an error, so that the error can be logged.
 func withoutSecrets(err error, properties Properties) error {
 	text := redact(err.Error(), properties)
 	if text == err.Error() {

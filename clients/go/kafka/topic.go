@@ -26,7 +26,7 @@ type Topic struct {
 	retention  time.Duration
 }
 
-// NewTopic returns a topic for one call of Through; nothing else may write to it. The topic must exist unless it is
+// NewTopic returns a topic for one call of Through; nothing else may write to the topic. The topic must exist unless it is
 // [Topic.Managed]. The properties are those of a source. In an exactly-once job the nodes write to the topic, and take their
 // connection settings from the same properties.
 func NewTopic(name string, properties Properties) *Topic {
@@ -45,8 +45,8 @@ func (t *Topic) WithPublisherProperties(p Properties) *Topic {
 // partitions; 0 means four for each subtask that reads it. Records are deleted an hour after they have been read (see
 // [Topic.WithRetention]).
 //
-// The cluster deletes the topic together with the job's state, unless the job runs in at-least-once mode or one of its savepoints
-// may need the topic. If the topic existed before the job, neither the topic nor its records are ever deleted.
+// The cluster deletes the topic together with the job's state, unless the job runs in at-least-once mode or one of the job's
+// savepoints may need the topic. If the topic existed before the job, neither the topic nor its records are ever deleted.
 func (t *Topic) Managed(partitions int) *Topic {
 	c := *t
 	c.managed, c.partitions = true, partitions
@@ -137,7 +137,7 @@ func (s *topicSource) Open(ctx context.Context, options source.OpenOptions) (sou
 	return t, nil
 }
 
-// topicReader reads a topic between two parts of a job, and stops at its end once the writing part has finished.
+// topicReader reads a topic between two parts of a job, and stops at the end of the topic once the writing part has finished.
 type topicReader struct {
 	*reader
 	source *topicSource

@@ -160,8 +160,8 @@ func (p *pending) answered(r *kgo.Record, err error) {
 }
 
 // farthest guesses which timestamp made a broker reject r. Among the batch's records with the same destination as r, it returns the
-// timestamp that is farthest from now. Brokers reject all records that were sent together, and franz-go does not say which one was
-// at fault.
+// timestamp that is farthest from now. Brokers reject all records that were sent together, and franz-go does not say which record
+// was at fault.
 func (p *pending) farthest(r *kgo.Record) time.Time {
 	worst, now := r.Timestamp, time.Now()
 	var one sink.Record
@@ -246,7 +246,8 @@ func (w *writer) Full() bool {
 	return w.full()
 }
 
-// Close implements sink.Writer. It drops unwritten records. An attempt that ends normally has already waited for them.
+// Close implements sink.Writer. It drops unwritten records. An attempt that ends normally has already waited until all records were
+// written.
 func (w *writer) Close() error {
 	if !w.End() {
 		return engine.ErrClosed

@@ -66,7 +66,7 @@ func refused(err error) error {
 	return &holdfast.StatusError{Reason: f.Reason, Message: f.Message, Metadata: f.Metadata}
 }
 
-// Description returns the savepoint's job, its operators with their states, and the positions of its sources.
+// Description returns the savepoint's job, the job's operators with their states, and the positions of the job's sources.
 func (s *Savepoint) Description() *holdfastv1.SnapshotDescription { return s.description }
 
 // Close closes the connection to the node. It does not delete the savepoint.
@@ -78,7 +78,7 @@ type State[T any] interface {
 	Stored() (stored.State[T], error)
 }
 
-// Entry is the value of a key, or one element of its list.
+// Entry is the value of a key, or one element of the key's list.
 type Entry[K holdfast.Key, T any] struct {
 	Key   K
 	Value T

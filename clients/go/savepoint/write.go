@@ -41,9 +41,9 @@ func Create(ctx context.Context, directory string, options ...holdfast.Option) (
 	return d, nil
 }
 
-// Change starts a new savepoint as a copy of s, including its positions and unpublished output, in a new subdirectory of the given
-// directory. The program can then replace or remove parts of the copy; s is not modified. The caller must close the Draft before it
-// closes s.
+// Change starts a new savepoint in a new subdirectory of `directory`. The new savepoint is a copy of s, including the positions and
+// the unpublished output. The program can then replace or remove parts of the copy; s is not modified. The caller must close the
+// Draft before closing s.
 func (s *Savepoint) Change(ctx context.Context, directory string) (*Draft, error) {
 	return begin(ctx, s.conn, &holdfastv1.BeginSnapshot{Directory: urlOf(directory), Base: s.path})
 }
@@ -137,7 +137,8 @@ type Writer[K holdfast.Key, T any] struct {
 	state stored.State[T]
 }
 
-// Write returns a writer for the state that d declares in an operator. It replaces any existing state with that name.
+// Write returns a writer for the state that d declares in an operator. The written state replaces any existing state of the same
+// name.
 func Write[K holdfast.Key, T any](to *Draft, operator string, d State[T]) (*Writer[K, T], error) {
 	state, err := d.Stored()
 	if err == nil {

@@ -1,5 +1,5 @@
 // Package sink defines the interfaces through which a job writes records. A sink opens writers, and a writer takes batches of
-// records and reports which of them are stored durably.
+// records and reports which records are stored durably.
 //
 // The package kafka implements these interfaces, and so can a program.
 package sink
@@ -20,8 +20,8 @@ const (
 	// AtLeastOnce loses no record that a completed checkpoint covers, but may duplicate records after a failure. It requires
 	// checkpoints.
 	AtLeastOnce
-	// ExactlyOnce shows each record once to readers of committed records. It requires checkpoints. The program sends its output to the
-	// nodes, which publish it when its checkpoint has completed.
+	// ExactlyOnce shows each record once to readers of committed records. It requires checkpoints. The program sends its output to
+	// the nodes, which publish the output once the checkpoint that covers it has completed.
 	ExactlyOnce
 )
 
@@ -38,8 +38,8 @@ func (g DeliveryGuarantee) String() string {
 	return fmt.Sprintf("DeliveryGuarantee(%d)", int(g))
 }
 
-// Spec describes what a sink writes to. It becomes part of the job's specification in the replicated log, so it must not contain
-// secrets.
+// Spec describes what a sink writes to. The Spec becomes part of the job's specification in the replicated log, so it must not
+// contain secrets.
 type Spec struct {
 	// Connector is "kafka", or the name of a custom sink.
 	Connector string
@@ -49,8 +49,8 @@ type Spec struct {
 	// Properties are for display and for telling two jobs apart. With ExactlyOnce the properties configure the producer on the
 	// node.
 	Properties map[string]string
-	// Managed reports that the topics exist only for this job. With ExactlyOnce, the cluster deletes the topics that the job has
-	// created when it deletes the job's state.
+	// Managed reports that the topics exist only for this job. With ExactlyOnce, the topics that the job has created are deleted
+	// together with the job's state.
 	Managed bool
 }
 
@@ -61,7 +61,7 @@ var ErrPermanent = errors.New("sink cannot be written as configured")
 type Sink interface {
 	// Spec describes the sink. An error means that the configuration can never work, and ends the program before the job is submitted.
 	Spec() (Spec, error)
-	// Open returns the writer for one attempt. It must not wait for the external system. With ExactlyOnce it is not called.
+	// Open returns the writer for one attempt. Open must not wait for the external system, and is not called with ExactlyOnce.
 	Open(ctx context.Context, options OpenOptions) (Writer, error)
 }
 
@@ -71,8 +71,8 @@ type OpenOptions struct {
 	// Notify must be called, from any goroutine, when a generation has become safe, when a full writer has room again, and when the
 	// writer has failed.
 	Notify func()
-	// Properties are the sink's properties in the job's specification. In addition to those from Spec, they may hold choices that the
-	// cluster has recorded so that they never change, such as the partitioner of a Kafka sink.
+	// Properties are the sink's properties in the job's specification. Besides the properties from Spec, the map may hold choices
+	// that the cluster has made permanent, such as the partitioner of a Kafka sink.
 	Properties map[string]string
 }
 

@@ -80,8 +80,8 @@ func (b *Batch) put(p []byte) (from, to int32) {
 	return from, int32(len(b.data))
 }
 
-// AppendRecords is like [Batch.AppendRows] for Kafka records, whose headers follow their value in `data`, encoded as in a record
-// batch of format v2.
+// AppendRecords is like [Batch.AppendRows] for Kafka records. In `data`, each record's headers follow the record's value, encoded
+// as in a record batch of format v2.
 func (b *Batch) AppendRecords(data []byte, rows []Row) {
 	b.head(len(b.rows), len(rows))
 	b.AppendRows(data, rows)
@@ -161,7 +161,7 @@ func (b *Batch) cell(from, to int32) []byte {
 	return b.data[from:to:to]
 }
 
-// Record returns record i, with the topic and partition of the given split. Its bytes are valid until Reset.
+// Record returns record i, with the topic and partition of the given split. The record's bytes are valid until Reset.
 func (b *Batch) Record(i int, of *Split) Record {
 	r := &b.rows[i]
 	return Record{

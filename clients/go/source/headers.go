@@ -12,8 +12,8 @@ type Header struct {
 	Value []byte
 }
 
-// Headers returns the record's headers in order; several may have the same key. Each call decodes them again. The header values
-// remain valid for as long as the record's Value does.
+// Headers returns the record's headers in order; several may have the same key. Each call decodes the headers again. The header
+// values remain valid for as long as the record's Value does.
 func (r Record) Headers() []Header {
 	var all []Header
 	for d := r.headers(); d.next(); {
@@ -23,7 +23,7 @@ func (r Record) Headers() []Header {
 }
 
 // Header returns the value of the last header with the given key, like Kafka's lastHeader. It returns nil if there is no such
-// header or its value is null. The bytes remain valid for as long as the record's Value does.
+// header or the header's value is null. The bytes remain valid for as long as the record's Value does.
 func (r Record) Header(key string) (value []byte) {
 	for d := r.headers(); d.next(); {
 		if string(d.key) == key {
@@ -33,8 +33,8 @@ func (r Record) Header(key string) (value []byte) {
 	return value
 }
 
-// DeleteByHeader removes the records that have a header with the given key for which del returns true. del gets the index of the
-// record's split and the header's value.
+// DeleteByHeader calls del for the headers with the given key, and removes a header's record if del returns true. del gets the
+// index of the record's split and the header's value.
 func (b *Batch) DeleteByHeader(key string, del func(split int, value []byte) bool) {
 	var gone []int
 	for _, s := range b.headed {

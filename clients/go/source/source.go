@@ -1,5 +1,5 @@
 // Package source defines the interfaces through which a job reads records. A source has splits, and a reader delivers the records
-// of some splits in batches, each record with its split and its offset.
+// of some splits in batches. Each record carries its split and offset.
 //
 // The packages kafka, file and datagen implement these interfaces, and so can a program.
 package source
@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Spec describes what a source reads. It becomes part of the job's specification, so it must not contain secrets.
+// Spec describes what a source reads. The Spec becomes part of the job's specification, so it must not contain secrets.
 type Spec struct {
 	// Connector is "kafka", "file", "datagen", or the name of a custom source.
 	Connector string
@@ -81,8 +81,8 @@ type Source interface {
 	//
 	// # Errors
 	//
-	// It returns ErrSourceNotFound if the source does not exist, and ErrPermanent if retrying cannot help. While the external system
-	// is unavailable, it logs, waits and retries until ctx ends.
+	// DiscoverSplits returns ErrSourceNotFound if the source does not exist, and ErrPermanent if retrying cannot help. While the
+	// external system is unavailable, DiscoverSplits logs, waits and retries until ctx ends.
 	DiscoverSplits(ctx context.Context, options DiscoverOptions) ([]Split, error)
 	// Open starts reading the given splits at their start offsets, and finds the start offset of each split that is not Resolved. It
 	// may wait for the external system until ctx ends.
@@ -115,8 +115,8 @@ type Destination struct {
 	Logger  *slog.Logger
 }
 
-// KeyHasher is a [Source] whose producers, by default, choose a record's partition by hashing its key. Jobs with KeyByCoPartitioned
-// use the hashes to detect keys that are in the wrong partition.
+// KeyHasher is a [Source] whose producers, by default, choose a record's partition by hashing the record's key. Jobs with
+// KeyByCoPartitioned use the hashes to detect keys that are in the wrong partition.
 type KeyHasher interface {
 	// KeyHashes returns the hashes that producers commonly use.
 	KeyHashes() []KeyHash
@@ -143,7 +143,7 @@ type DiscoverOptions struct {
 	// Restored reports that the job starts from a snapshot, with the positions in Known.
 	Restored bool
 	// WithoutGroup reports that the job discards the state of an earlier job. The source must ignore the offsets that its consumer
-	// group has committed, since they belong to that job.
+	// group has committed, since those offsets belong to the earlier job.
 	WithoutGroup bool
 	// Created, if not nil, is called before DiscoverSplits returns, for each topic that the source has created for the job.
 	// The cluster records the id: see [TopicKeeper].
@@ -193,8 +193,8 @@ type Reader interface {
 	Close() error
 }
 
-// SplitAdder is a [Reader] that can take more splits while it reads. With other readers, the attempt restarts when it gets new
-// splits.
+// SplitAdder is a [Reader] that can take more splits while it reads. If a reader is not a SplitAdder, new splits restart the
+// attempt.
 type SplitAdder interface {
 	// AddSplits starts reading the given splits at their start offsets, or at their first offset if they are not Resolved. The new
 	// splits follow the existing ones, both in Positions and in the split indexes of records. AddSplits is called by the goroutine
@@ -215,8 +215,8 @@ type TopicKeeper interface {
 
 // HighWatermarker is a Reader that knows where its splits end.
 type HighWatermarker interface {
-	// HighWatermarks appends, for each split in order, the offset after its last record, or -1 if that is not known yet. It must not
-	// make network calls, and may be called concurrently with Poll.
+	// HighWatermarks appends, for each split in order, the offset after the split's last record, or -1 if that is not known yet.
+	// HighWatermarks must not make network calls, and may be called concurrently with Poll.
 	HighWatermarks(dst []int64) []int64
 }
 
@@ -230,7 +230,7 @@ type EndWatcher interface {
 }
 
 // GrowthWatcher is a [Reader] that notices new splits of its source sooner than the next discovery would. When the reader reports
-// new splits, event time stops until they have been discovered, so that the first records of those splits are not late.
+// new splits, event time stops until those splits have been discovered, so that their first records are not late.
 type GrowthWatcher interface {
 	// SplitsAdded reports whether the source has gained splits since the last call. It must not make network calls, and may be
 	// called concurrently with Poll.

@@ -2,17 +2,17 @@ package source
 
 import "errors"
 
-// Stateful is a [Source] that needs more than an offset to continue, such as a cursor or the names of finished files. Its readers
-// must implement [StatefulReader], and its job takes checkpoints.
+// Stateful is a [Source] that needs more than an offset to continue, such as a cursor or the names of finished files. The source's
+// readers must implement [StatefulReader], and a job with such a source takes checkpoints.
 //
-// A checkpoint never falls between the records of one Poll. The offsets of records only identify them in messages, and
+// A checkpoint never falls between the records of one Poll. The offsets of records only identify the records in messages, and
 // [Reader.Positions] only shows progress.
 //
 // Most programs should implement holdfast.CursorSource instead, which is built on this interface.
 type Stateful interface {
 	Source
-	// HoldsTime reports whether event time must wait for the end of the source, because its records are not ordered by time. With a
-	// [Lister], event time waits only for the end of each listing.
+	// HoldsTime reports whether event time must wait for the end of the source, because the source's records are not ordered by
+	// time. With a [Lister], event time waits only for the end of each listing.
 	HoldsTime() bool
 }
 
@@ -20,11 +20,12 @@ type Stateful interface {
 type StatefulReader interface {
 	Reader
 	// State returns the reader's state after the last Poll, as a list of elements that must not change afterwards. Any reader of a
-	// later attempt gets the elements of all readers in OpenOptions.State, and keeps those of its own splits.
+	// later attempt gets the elements of all readers in OpenOptions.State, and keeps the elements that belong to the reader's own
+	// splits.
 	State() [][]byte
 }
 
-// Lister is a [StatefulReader] that finds its input by listing it repeatedly, as in a watched directory.
+// Lister is a [StatefulReader] that repeatedly lists the available input, as in a watched directory.
 type Lister interface {
 	// Listing reports the reader's progress through its newest listing, as of the last Poll.
 	Listing() Listing
@@ -34,7 +35,7 @@ type Lister interface {
 type Listing struct {
 	// Read is true if the reader has returned all of its records from this listing.
 	Read bool
-	// Vacant is set if the source has input, but none of it belongs to this reader.
+	// Vacant is set if the source has input, but none of the input belongs to this reader.
 	Vacant bool
 }
 

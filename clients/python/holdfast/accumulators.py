@@ -109,8 +109,8 @@ def _of_mean(stored: dict[str, Any]) -> tuple[float, int]:
 
 class Accumulators:
     """The aggregates of a window: either a single unnamed aggregate, or any number of named ones. Named accumulators are held as
-    a list in the program's order. They are stored as a JSON object keyed by name and kind, so that a new program version may
-    reorder, add and remove aggregates."""
+    a list in the program's order. The named accumulators are stored as a JSON object keyed by name and kind, so that a new
+    program version may reorder, add and remove aggregates."""
 
     def __init__(self, aggregates: Sequence[Any], type_: Any, names: Sequence[str]) -> None:
         self._parts, self._names = [Accumulator(aggregate, type_) for aggregate in aggregates], names
@@ -150,8 +150,8 @@ class Accumulators:
         return {name: part.codec.give(one) for name, part, one in zip(self._names, self._parts, held) if one is not None}
 
     def of_former(self, held: Any) -> Any:
-        """Converts accumulators that earlier releases stored. Those releases stored aggregates by position, so they are matched
-        to this program's aggregates in order.
+        """Converts accumulators that earlier releases stored. Those releases stored aggregates by position, so the accumulators
+        are matched to this program's aggregates in order.
         """
         if not self._names:
             return held

@@ -124,8 +124,8 @@ def cached(*, ttl: Duration, size: int = 10_000) -> Callable[[F], F]:
         @cached(ttl=timedelta(minutes=5))
         async def find(customer): ...
 
-    Within a subtask, concurrent calls with equal arguments share one request, and each gets a copy of the result. Errors are not
-    kept. The cache belongs to the process, and is not state."""
+    Within a subtask, concurrent calls with equal arguments share one request, and each call gets a copy of the result. Errors are
+    not kept. The cache belongs to the process, and is not state."""
     limits = _count("the size of a cache", size, 1), milliseconds("the ttl of a cache", ttl) / 1000
 
     def decorate(function: F) -> Any:

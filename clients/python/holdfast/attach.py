@@ -45,7 +45,7 @@ class AttachedOperator:
 
     def map(self, function: Any) -> None:
         """Applies a MapFunction, or a function that turns each value into another one. A coroutine function without state runs
-        for up to 100 values at a time, and keeps their order."""
+        for up to 100 values at a time, and emits the results in input order."""
         self._set("Map", function)
 
     def flat_map(self, function: Any) -> None:
@@ -119,9 +119,9 @@ class Attached:
         self._operators: dict[str, AttachedOperator] = {}
 
     def operator(self, uid: str, takes: Any, gives: Any) -> AttachedOperator:
-        """Returns an operator that the job's program declares with `elsewhere`. Pass the types that its function takes and
-        returns. str, bytes, int, float, bool and protobuf messages travel as they are, and everything else as JSON; a dataclass
-        is restored as that class."""
+        """Returns an operator that the job's program declares with `elsewhere`. Pass the types that the operator's function takes
+        and returns. str, bytes, int, float, bool and protobuf messages travel as they are, and everything else as JSON; a
+        dataclass is restored as that class."""
         if uid in self._operators:
             raise JobProgramError(f"operator {uid!r} already has a function")
         return self._operators.setdefault(uid, AttachedOperator(uid, takes, gives))
@@ -161,8 +161,8 @@ class Attached:
 
 
 class _Serving(Execution):
-    """Runs the functions for each generation of a job that needs them. A new generation takes over once all programs have
-    connected.
+    """Runs the functions for each generation of a job that needs these functions. A new generation takes over once all programs
+    have connected.
     """
 
     program_of: Callable[[job.AttachedJob], Program]

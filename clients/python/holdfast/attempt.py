@@ -86,7 +86,7 @@ class Home(Protocol):
         """Handles a message that does not concern the attempt."""
 
     def announce(self, stream: Stream, record: pb.RecordPlace | None) -> int:
-        """Sends a heartbeat that says which record the attempt takes next, and returns its number."""
+        """Sends a heartbeat that says which record the attempt takes next, and returns the heartbeat's number."""
 
     def send_reports(self, stream: Stream) -> None:
         """Sends the samples and log lines at once, because the process may end with the attempt."""
@@ -661,6 +661,6 @@ class Attempt:
             self.events.extendleft(reversed(put_off))
 
     def _ask(self, request: Request) -> None:
-        """Sends a Get under a new number, so that an answer to an older Get cannot be mistaken for its answer."""
+        """Sends a Get under a new number, so that an answer to an older Get cannot be mistaken for the answer to this one."""
         self._request_id += 1
         self.link.send(pb.OperatorMessage(get=pb.Get(request_id=self._request_id, sections=request.sections)))

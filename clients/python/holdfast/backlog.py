@@ -1,7 +1,7 @@
 """Puts the records of several partitions roughly into the order of their timestamps, while a source is behind.
 
 librdkafka delivers a megabyte from each partition in turn. Without reordering, a join would keep tens of thousands of records in
-state only because their partners are in the next partition."""
+state only because the matching records are in the next partition."""
 
 from __future__ import annotations
 
@@ -51,8 +51,8 @@ class Backlog:
         self._records += len(records)
 
     def take(self, most: int) -> tuple[list[Any], list[int]]:
-        """Returns the earliest records and the end indexes of their runs. It returns as many whole pieces as fit, but at least
-        one.
+        """Returns the earliest records and the end indexes of their runs. The result has as many whole pieces as fit, but at
+        least one.
         """
         heads = [self._rank(split) for split in self._pieces]
         heapq.heapify(heads)

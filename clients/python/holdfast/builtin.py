@@ -20,8 +20,8 @@ UPGRADE = "Results are withdrawn once all nodes have release 0.3.0"
 
 
 class Builtin(Function):
-    """A window or a join. Its methods emit results themselves, each as a unit that can fail separately. A failure never undoes
-    the bookkeeping around the units."""
+    """A window or a join. The methods of this class emit results directly. Each result is a unit that can fail separately. A
+    failure never undoes the bookkeeping around the units."""
 
     time_domains: tuple[TimeDomain, ...] = (TimeDomain.EVENT_TIME,)
     waits_for_tables = False  # none of its timers fires while tables are being read
@@ -29,7 +29,9 @@ class Builtin(Function):
     late_tag: OutputTag | None = None
 
     def definition(self) -> job.OperatorDefinition | None:
-        """Returns the definition that gives the operator's state its meaning. A new version of the program must match it."""
+        """Returns the definition that gives the operator's state its meaning. A new version of the program must have the same
+        definition.
+        """
         raise NotImplementedError
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
@@ -68,7 +70,7 @@ class Builtin(Function):
         task.samples.tap(self._emitted).intercept(out, lambda to: setattr(self, "_out", to))
 
     def _label(self, argument: int = 0) -> Label | None:
-        """Returns the label of the current value. It has no stamp if an operator upstream cannot withdraw its values."""
+        """Returns the label of the current value. The label has no stamp if an upstream operator cannot withdraw values."""
         task = self._task
         if task.label is None and not task.origins.has_labels:
             return None
@@ -125,7 +127,9 @@ class Builtin(Function):
         task.samples.add(SAMPLE_KIND_LATE, self._tally.uid, self._operator.current_key(), value, time, detail)
 
     def _note_behind(self, time: int, what: str) -> None:
-        """Warns about the first value that is accepted although the watermark has passed it, in a job without withdrawals."""
+        """Warns about the first value that is accepted although the watermark has passed its timestamp, in a job without
+        withdrawals.
+        """
         if not self._task.withdraws and "behind-watermark" not in self._tally.notices:
             self._tally.notice("behind-watermark", (
                 f"a record of {moment(time)} came after the clock had moved the watermark to {moment(self._time.reached)}. It is "

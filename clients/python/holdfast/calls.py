@@ -227,7 +227,8 @@ def _columns_of(
         return first.pop().result() if first else task.wait_for(begin(value, record))
 
     async def begun(values: list[Any], records: Sequence[int]) -> list[Any]:
-        """Starts the calls, waits for them and returns them. If a failure ends the attempt, the unfinished calls are cancelled.
+        """Starts the calls, waits until they end, and returns them. If a failure ends the attempt, the unfinished calls are
+        cancelled.
         """
         calls = [asyncio.ensure_future(begin(fresh(value), record)) for value, record in zip(values, records)]
         until = asyncio.FIRST_EXCEPTION if task.tolerance is None else asyncio.ALL_COMPLETED

@@ -16,8 +16,8 @@ T = TypeVar("T")
 
 Absent: TypeAlias = msgspec.UnsetType
 ABSENT = msgspec.UNSET
-"""The value of a field that a row does not have, as in `note: str | None | Absent = ABSENT`. Unlike None, it lets an insert use
-the column's default, and an upsert leave the column as it is."""
+"""The value of a field that a row does not have, as in `note: str | None | Absent = ABSENT`. Unlike None, ABSENT lets an insert
+use the column's default, and an upsert leave the column as it is."""
 
 UNCHANGING.add(Absent)
 
@@ -32,7 +32,7 @@ class Change(Generic[T]):
     key: dict[str, Any] | None = None
     """The columns of the primary key."""
     before: T | None = None
-    """The former row. Most databases send only its key, or nothing."""
+    """The former row. Most databases send only the row's key, or nothing."""
     after: T | None = None
     """None for a delete. In an update, fields that the database has not sent are ABSENT."""
     time: datetime | None = None
@@ -40,7 +40,7 @@ class Change(Generic[T]):
 
 @dataclasses.dataclass
 class Delete:
-    """Makes a PostgresSink with a key delete a row: `Delete({"id": 7})`. A whole row may stand for its key."""
+    """Makes a PostgresSink with a key delete a row: `Delete({"id": 7})`. A whole row may be given instead of the key."""
 
     key: Any
 

@@ -147,7 +147,7 @@ class Checkpoints:
             self.seal = None
 
     def mark(self, everything: bool) -> Marks:
-        """Marks the output written so far, so that a checkpoint can wait for it. The mark covers only the outputs that
+        """Marks the output written so far, so that a checkpoint can wait for that output. The mark covers only the outputs that
         checkpoints wait for, or all outputs if the job may end.
         """
         return [(output, output.mark()) for output in self._task.outputs if everything or output.waits]

@@ -45,7 +45,7 @@ class Codec:
             return False
 
     def pack(self, held: Sequence[Any]) -> tuple[list[int], bytes]:
-        """Encodes values as a column, and returns its lengths and its bytes."""
+        """Encodes values as a column, and returns the column's lengths and bytes."""
         if self.column == "s":
             if (text := "".join(held)).isascii():
                 return list(map(len, held)), text.encode()
@@ -189,7 +189,8 @@ def chunked(values: Iterable[bytes]) -> bytes:
 
 
 def chunks(data: bytes, timed: bool, parts: int) -> list[tuple[Any, ...]]:
-    """Decodes the elements of a list (1 part each) or the entries of a map (2 parts each). Each comes with its time in ms, or 0.
+    """Decodes the elements of a list (1 part each) or the entries of a map (2 parts each). Each element or entry comes with a
+    time in ms, or 0.
     """
     out, at = [], 0
     while at < len(data):

@@ -25,7 +25,7 @@ log = logging.getLogger("holdfast")
 
 @dataclasses.dataclass
 class Committed(Generic[T]):
-    """A batch of output whose checkpoint has completed. If it is delivered again, it has the same id and values."""
+    """A batch of output whose checkpoint has completed. A redelivered batch has the same id and values."""
 
     values: list[T]
     id: str

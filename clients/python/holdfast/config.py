@@ -1,4 +1,5 @@
-"""Job settings from a file and from the environment. They apply unless the program sets them (docs/configuration.md)."""
+"""Job settings from a file and from the environment. A setting applies unless the program overrides it (docs/configuration.md).
+"""
 
 from __future__ import annotations
 
@@ -19,8 +20,9 @@ class Loaded(NamedTuple):
 
 
 def load() -> Loaded:
-    """Reads and validates the file that HOLDFAST_CONFIG names, and then the environment, which overrides it. Raises
-    JobProgramError for any problem, because a misspelled key would let a job run with other settings than its owner expects."""
+    """Reads and validates the file that HOLDFAST_CONFIG names, and then the environment variables, which override the file.
+    Raises JobProgramError for any problem, because a misspelled key would let a job run with other settings than its owner
+    expects."""
     found, notes, problems = Loaded({}, []), [], []
     if name := os.environ.get("HOLDFAST_CONFIG"):
         file = File(name)

@@ -13,7 +13,7 @@ IGNORED_LINE = re.compile(r"([\w$][\w$.-]*):[ \t]+(\S.*)")
 
 
 class Entry(NamedTuple):
-    """One raw configuration value. `place` is its line in a file, or the name of its environment variable."""
+    """One raw configuration value. `place` is the value's line in a file, or the name of the environment variable."""
 
     key: Key
     spelled: str

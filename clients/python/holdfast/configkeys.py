@@ -79,7 +79,7 @@ class Key:
         self.secret, self._tags = tags.get("secret", False), tags
 
     def read(self, text: str) -> tuple[Any, str]:
-        """Returns the parsed value, and a note to log about it. Raises ValueError if the value is invalid."""
+        """Returns the parsed value, and a note to log about the value. Raises ValueError if the value is invalid."""
         if (word := self._tags.get("zero_word")) and text.strip().lower() == word:
             return 0, ""
         value = self._word(text) if self.type == "text" else _READ[self.type](text)

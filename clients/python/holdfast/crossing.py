@@ -139,7 +139,7 @@ class Pickled:
         return self._references[kind]
 
     def pack(self, held: Sequence[Any]) -> tuple[list[int], bytes]:
-        """Encodes values as a column, and returns its lengths and its bytes."""
+        """Encodes values as a column, and returns the column's lengths and bytes."""
         if set(map(type, held)) == {str} and (text := "".join(held)).isascii():
             return list(map(len, held)), text.encode()
         cells = [cell.encode() if type(cell) is str else cell for cell in held]
@@ -202,8 +202,8 @@ Crossing = Pickled | Typed
 
 
 def arrived(_: Any) -> Any:
-    """The placeholder key selector of an operator that is attached to another program's job. There, keys arrive with their
-    values.
+    """The placeholder key selector of an operator that is attached to another program's job. Such an operator receives each key
+    together with the value.
     """
     raise TypeError("the keys of this stream are computed by another program")
 

@@ -14,7 +14,7 @@ from .timewindows import Duration, milliseconds
 
 @dataclasses.dataclass
 class Page:
-    """The result of one read. A checkpoint includes both the page's values and its cursor, or neither."""
+    """The result of one read. A checkpoint includes both the page's values and the page's cursor, or neither."""
 
     values: Iterable[Any] = ()
     cursor: str | None = None

@@ -41,9 +41,9 @@ from .windowedstream import WindowAssigner, WindowedStream, count_windows
 class DataStream:
     """A stream of values.
 
-    Functions on a stream without keys may run some records ahead of the operators after them, so they must not have side effects.
-    An operator finds its state again by its `uid`. The default uid is the name of the function, so give a `uid` to every operator
-    that has state: a new job is refused if several such operators have the same name."""
+    Functions on a stream without keys may run some records ahead of the operators after them, so these functions must not have
+    side effects. An operator finds its state again by its `uid`. The default uid is the name of the function, so give a `uid` to
+    every operator that has state: a new job is refused if several such operators have the same name."""
 
     def __init__(self, env: Graph, node: Node, inputs: list[Input] | None = None) -> None:
         self._env, self._node = env, node
@@ -84,8 +84,8 @@ class DataStream:
         return self
 
     def start_new_chain(self) -> DataStream:
-        """Starts a new chain at this operator. Its subtasks get their values through the nodes, and run concurrently with the
-        operators upstream."""
+        """Starts a new chain at this operator. The operator's subtasks receive values through the nodes, and run concurrently
+        with the operators upstream."""
         self._operator("chaining").starts_chain = True
         return self
 
@@ -101,15 +101,15 @@ class DataStream:
         return self
 
     def returns(self, type: Any) -> DataStream:
-        """Declares the type of the values. Between subtasks they are then encoded like state of that type. Without a declared
-        type they are pickled, so every process must have the program's classes under the same names."""
+        """Declares the type of the values. Between subtasks, the values are then encoded like state of that type. Without a
+        declared type, the values are pickled, so every process must have the program's classes under the same names."""
         self._operator("type").type = self._inputs[0].node.type = type  # the same node, except for a source on the nodes
         Typed(self._node.uid, type)  # rejects a type whose values cannot be stored
         return self
 
     def assign_timestamps_and_watermarks(self, watermark_strategy: WatermarkStrategy) -> DataStream:
-        """Sets the event time and watermarks of a source. Call it right after the source, or after functions that turn each
-        record into at most one value. Without it, the timestamps of the Kafka records are used, and may be 5 seconds out of
+        """Sets the event time and watermarks of a source. Call this method right after the source, or after functions that turn
+        each record into at most one value. By default, the timestamps of the Kafka records are used, and may be 5 seconds out of
         order."""
         node = source = self._operator("watermark strategy")
         while source.source is None:
@@ -140,11 +140,11 @@ class DataStream:
         self, function: Any, uid: str = "", *, capacity: int = ASYNC_CAPACITY, timeout: Duration = 60_000, retries: int = 0,
         backoff: Duration = 100, retry_on: Errors = Exception,
     ) -> DataStream:
-        """Applies a coroutine function to up to `capacity` values of a subtask at once, and emits the results in order. It may
-        follow any operator, including `key_by`, windows and joins, and has no state.
+        """Applies a coroutine function to up to `capacity` values of a subtask at once, and emits the results in order. This
+        operator may follow any operator, including `key_by`, windows and joins, and has no state.
 
         A call that raises one of `retry_on` is repeated up to `retries` times, after a pause that starts at `backoff` and
-        doubles. `timeout` is for one value, including its retries. Times are timedeltas or ms. After an error or a timeout, the
+        doubles. `timeout` is for one value, including any retries. Times are timedeltas or ms. After an error or a timeout, the
         record counts as failed. See also `cached`."""
         stays = any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in self._inputs)
         calls = AsyncMap(function, capacity, timeout, retries, backoff, retry_on)
@@ -172,11 +172,11 @@ class DataStream:
         """Delays each value until the value can no longer change, and then emits it once. Put `final` before anything that acts
         on the result of a window or a join, such as an alert.
 
-        A result is provisional while records may still arrive that change it, for example because the clock has closed its window
-        during a pause. `final` holds such a value for as long as necessary, and drops it if it is withdrawn. After `longest_wait`
-        it emits the value anyway. If the result changes later, the new version is emitted too, and the job reports the late
-        change. At the end of the input it emits all remaining values. Values are held as pickles, unless `returns` has declared
-        their type."""
+        A result is provisional as long as later records may still change it. This happens, for example, when the clock closes a
+        window during a pause in the input. `final` holds such a value for as long as necessary, and drops any value that is
+        withdrawn. After `longest_wait`, a value is emitted anyway. If the result changes later, the new version is emitted too,
+        and the job reports the late change. At the end of the input, `final` emits all remaining values. Values are held as
+        pickles, unless `returns` has declared their type."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
         final = self._final(Final(self._stored_form(), wait), uid)
         final._node.row_type = self._type()
@@ -213,8 +213,8 @@ class DataStream:
         one subtask, which holds that key's state. The selector may be called more than once for a value; the first key counts.
 
         All keys have one type, and a record with a key of another type fails. `key_type` declares that type, such as `str` or
-        `tuple[str, Color]`. Without it the keys have the type of the stored state, or else the most common key type among the
-        first records."""
+        `tuple[str, Color]`. Without `key_type`, the keys have the type of the stored state, or else the most common key type
+        among the first records."""
         return KeyedStream(self, selector, job.PARTITIONING_HASH, key_type)
 
     def key_by_co_partitioned(self, selector: Callable[[Any], Any], key_type: Any = None) -> KeyedStream:
@@ -225,14 +225,14 @@ class DataStream:
     def elsewhere(
         self, uid: str, takes: Any, gives: Any, states: Iterable[StateDescriptor] = (), key_type: Any = None, timers: bool = False
     ) -> DataStream:
-        """Gives each value to a function in another program, in any language, and returns the stream of its results. The other
-        program attaches its function by the uid (`env.attach`, in Go `env.Attach`). The job waits until that function is
-        attached.
+        """Gives each value to a function in another program, in any language, and returns the stream of the function's results.
+        The other program attaches its function by the uid (`env.attach`, in Go `env.Attach`). The job waits until that function
+        is attached.
 
         `takes` and `gives` are the types of the values: str, bytes, int, float, bool or a protobuf message. Everything else is
         sent as JSON, for which you can pass `dict`. `states` are the function's keyed states, which are kept when a new version
-        of its program takes over. With `timers`, the function may also set timers. If the stream's keys come from a function,
-        give their `key_type`."""
+        of the other program takes over. With `timers`, the function may also set timers. If the stream's keys come from a
+        function, give their `key_type`."""
         node, back = leave(self._env, self._inputs, uid, takes, gives, states, key_type, timers)
         return _Returned(operate(self._env, "Map", _same, f"{uid}-output", [back]), node)
 
@@ -288,8 +288,8 @@ class DataStream:
         return self._inputs
 
     def print(self, file: TextIO | None = None) -> DataStreamSink:
-        """Writes each value as a line, to standard output by default. With checkpoints it writes at once, so a restart may repeat
-        lines. Without checkpoints, it writes a line once the state changes that led to it are durable."""
+        """Writes each value as a line, to standard output by default. With checkpoints, lines are written at once, so a restart
+        may repeat lines. Without checkpoints, a line is written once the state changes that led to it are durable."""
         node = Node(self._env.free_uid(f"{self._node.uid}-print"), "Sink: Print")
         return self._sink(node, lambda _: Lines(node.uid, file))
 
@@ -303,7 +303,7 @@ class DataStream:
         A PostgresSink with a key deletes the rows of results that are withdrawn. Files and tables without a key receive a
         provisional result only once it is final, as if `final` were applied with the job's max idle lag as the longest wait.
 
-        The default uid is "sink" for Kafka. Otherwise it is derived from the name of the table or directory."""
+        The default uid is "sink" for Kafka. For other sinks, the default is derived from the name of the table or directory."""
         if not hasattr(sink, "output"):
             raise JobProgramError(f"sink_to takes a KafkaSink, FileSink or PostgresSink, not {sink!r}; see also sink_committed")
         uid = uid or (self._env.free_uid(sink.default_uid()) if isinstance(sink, ConnectorSink) else "sink")
@@ -327,7 +327,7 @@ class DataStream:
 
     def _final_rows(self, sink: Node, serializer: Callable[[Any], Any] | None) -> DataStream:
         """Delays provisional values until they are final, before an append-only sink. The values are stored as rows, because any
-        row can be stored and any later version of the program can read it."""
+        row can be stored and any later version of the program can read the row."""
 
         def row_of(value: Any) -> SerializedRow:
             return sink.sink.row(value if serializer is None else serializer(value))  # type: ignore[no-any-return]
@@ -342,12 +342,14 @@ class DataStream:
     def sink_committed(
         self, function: Callable[[Committed[Any]], Any], uid: str = "committed", *, timeout: Duration | None = None
     ) -> DataStreamSink:
-        """Calls a function or coroutine function with each batch of values once its checkpoint has completed, in order:
+        """Calls a function or coroutine function with each batch of values, in order, once the checkpoint that covers the batch
+        has completed:
 
             alerts.sink_committed(lambda batch: post(url, json=batch.values, headers={"Idempotency-Key": batch.id}))
 
         A batch is redelivered until the function returns within `timeout` (10 minutes), and may be redelivered after a crash,
-        always with the same id and values. Values wait in the cluster as pickles, so a new version must still have their classes.
+        always with the same id and values. Values wait in the cluster as pickles, so a new version must still have the values'
+        classes.
         """
         return self.sink_to(CommittedSink(uid, function, timeout), uid=uid)
 
@@ -374,7 +376,7 @@ class DataStream:
 
 
 class KeyedStream(DataStream):
-    """A stream whose values have keys. Functions on it may keep state for each key, and run record by record."""
+    """A stream whose values have keys. Functions on such a stream may keep state for each key, and run record by record."""
 
     def __init__(self, stream: DataStream, selector: Callable[[Any], Any], partitioning: Any, key_type: Any = None) -> None:
         selector = getattr(selector, "get_key", selector)  # PyFlink's KeySelector
@@ -392,8 +394,8 @@ class KeyedStream(DataStream):
 
     def through(self, topic: KafkaTopic) -> KeyedStream:
         """Passes the stream through a Kafka topic, which splits the job into two parts that fail, restart and lag independently.
-        Values and keys come back unchanged, with the timestamp and headers of their source record. Downstream state is tied to
-        the topic's partitions, so their number must not change.
+        Each value keeps its key, and the timestamp and headers of the source record. Downstream state is tied to the topic's
+        partitions, so the number of partitions must not change.
 
         The job needs checkpoints. In the mode EXACTLY_ONCE, each record passes once, when its checkpoint completes. In the mode
         AT_LEAST_ONCE, records pass immediately, and some come twice after a failure. The part after the topic has the parallelism
@@ -408,8 +410,8 @@ class KeyedStream(DataStream):
         return operate(self._env, "KeyedProcess", function, uid, self._inputs)
 
     def process_batch(self, function: Any, uid: str = "") -> DataStream:
-        """Applies a KeyedBatchFunction, or a function of a KeyedBatch and its context that yields any number of values.
-        After another keyed operator it gets one value at a time."""
+        """Applies a KeyedBatchFunction, or a function of a KeyedBatch and its context that yields any number of values. After
+        another keyed operator, the function gets one value at a time."""
         return operate(self._env, "KeyedBatchProcess", function, uid, self._inputs)
 
     def reduce(self, function: Any, type: Any = None, uid: str = "") -> DataStream:
@@ -420,9 +422,9 @@ class KeyedStream(DataStream):
         return reduced
 
     def sum(self, position_to_sum: Position = 0, uid: str = "") -> DataStream:
-        """Keeps a running sum of one field for each key. For each value it emits the key's first value, with the sum so far in
-        that field. The field is an index of a tuple or list, a key of a dict, or the name of an attribute; 0 also stands for a
-        plain number."""
+        """Keeps a running sum of one field for each key. For each value, the operator emits the key's first value, with the sum
+        so far in that field. The field is an index of a tuple or list, a key of a dict, or the name of an attribute; 0 also
+        stands for a plain number."""
         return self.reduce(of_field("sum", position_to_sum), uid=uid)
 
     def min(self, position_to_min: Position = 0, uid: str = "") -> DataStream:
@@ -444,9 +446,9 @@ class KeyedStream(DataStream):
 
     def distinct(self, ttl: Duration, uid: str = "") -> DataStream:
         """Drops a value if another value with the same key occurred less than `ttl` earlier in event time. A dropped value also
-        starts the `ttl` again. The other values are emitted when the watermark reaches their time, so the earliest value wins,
-        whatever the order of arrival. The nodes run this operator, and store values as pickles unless `returns` has declared
-        their type."""
+        starts the `ttl` again. The other values are emitted when the watermark reaches their timestamps, so the earliest value
+        wins, whatever the order of arrival. The nodes run this operator, and store values as pickles unless `returns` has
+        declared the values' type."""
         return self._built_in(BuiltInCall("distinct", {"ttl-ms": str(milliseconds("the time to live", ttl))}), uid)
 
     def _built_in(self, call: BuiltInCall, uid: str) -> DataStream:
@@ -494,7 +496,7 @@ class KeyedStream(DataStream):
         - A stream of (key, row) pairs. A row of None deletes the key.
         - A stream of Change. The key is the primary key, which is a tuple if it has several columns.
         - A stream on which you called `key_by`. The table uses those keys. Each value of the stream is a row, unless the value
-          is a Change or a pair that begins with its key.
+          is a Change or a pair that begins with the value's key.
 
         Whenever the job starts or restarts, the values to be joined wait until the table has been read to its end. The source of
         the table starts at the earliest offset, unless the source is configured otherwise.
@@ -548,9 +550,9 @@ def _none(value: Any) -> str:
 
 
 class ConnectedStreams:
-    """Two streams that one function processes. If both are keyed, values with the same key share its keyed state. Values of a
-    stream without keys have no keyed state. After `broadcast`, they can change a broadcast state that the function reads for the
-    other stream."""
+    """Two streams that one function processes. If both streams are keyed, values with the same key share the function's keyed
+    state. Values of a stream without keys have no keyed state. After `broadcast`, such values can change a broadcast state that
+    the function reads for the other stream."""
 
     def __init__(self, env: Graph, first: DataStream, second: DataStream) -> None:
         self._env, self._streams = env, (first, second)

@@ -23,8 +23,8 @@ Letters = Mapping[str, tuple[str, Any]]
 
 
 class Again:
-    """Reads a record from its source again, after a value derived from it has failed in another subtask. It reads several records
-    at once, because other failed records are usually close by."""
+    """Reads a record from the source again, after a value derived from that record has failed in another subtask. Several records
+    are read at once, because other failed records are usually close by."""
 
     def __init__(self, source: Any) -> None:
         self._source, self._records = source, {}  # type: ignore[var-annotated]
@@ -74,7 +74,7 @@ class DeadLetters:
         self._for_replay = {name: value for name, value in (for_replay or {}).items() if value}
 
     def put(self, record: Any, why: Failed) -> None:
-        """Writes a dead letter. If the value failed in a different subtask than its source, the letter holds the source's record.
+        """Writes a dead letter. If the value failed outside the source's subtask, the letter holds the source's record.
         """
         output = self.outputs[0]
         if isinstance(record, Moved):

@@ -17,11 +17,11 @@ MOST_BYTES = 2048  # of a value that is kept
 
 
 class Decoded:
-    """Decodes the values of one state. Each reader gets its own copy, since it may change the value.
+    """Decodes the values of one state. Each reader gets its own copy, since a reader may change the value.
 
-    A value without mutable parts is cached when it is read for the second time, and later readers get copies of it. Any other
-    value is decoded each time, because that is the quickest way to copy it. Values are found by their bytes, so updates, undos
-    and evictions from the working copy never make the cache stale."""
+    A value without mutable parts is cached when it is read for the second time, and later readers get copies of the cached value.
+    Any other value is decoded each time, because decoding is the quickest way to copy such a value. Values are found by their
+    bytes, so updates, undos and evictions from the working copy never make the cache stale."""
 
     __slots__ = ("_give", "_untyped", "makers")
 
@@ -31,7 +31,8 @@ class Decoded:
 
     def holder(self, hold: Callable[[Any], bytes], most: int, keeps: bool) -> Callable[[Any], bytes]:
         """Returns a faster `hold` for a state without a type. Most records are dicts of numbers and strings, and such a dict goes
-        straight to the encoder if its size is within `most` bytes. With `keeps`, the dict also stays cached for its next reader.
+        straight to the encoder if the dict's size is within `most` bytes. With `keeps`, the dict also stays cached for the next
+        reader.
         """
         makers, most = self.makers, min(most, MOST_BYTES) if keeps else most
 

@@ -17,8 +17,8 @@ from .timers import TimeDomain, Timer
 class EventTimeTimer:
     """Declares a timer for `@stateful`. Each key has one such timer, which fires when the watermark reaches the timer's time.
 
-    When the timer fires, `function` is called with the key. It also receives the states that its parameters name. If it has a
-    `timestamp` parameter, that parameter receives the timer's time. It may yield values, as with flat_map:
+    When the timer fires, `function` is called with the key. The function also receives the states that its parameters name. A
+    `timestamp` parameter receives the timer's time. The function may yield values, as with flat_map:
 
         def remind(number, order):
             yield f"{number} is not paid: {order.value()}"
@@ -100,8 +100,8 @@ class Timed(Stateful):
         self._by_name = {timer.name: self._opened[name] for name, timer in self._timers.items()}
 
     def _take_timer(self, timestamp: int, name: str) -> bool:
-        """Notes that a timer is not set any more, even if its function fails. Returns False for a timer that an earlier version
-        of the program has set.
+        """Notes that a timer is not set any more, even if the timer's function fails. Returns False for a timer that an earlier
+        version of the program has set.
         """
         timer = self._by_name.get(name)
         if timer is None or timer.timestamp() != timestamp:

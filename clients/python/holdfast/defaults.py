@@ -36,7 +36,7 @@ def set_defaults(values: list[Any]) -> None:
 
 
 def has_class_defaults(info: Any, seen: set[int] | None = None) -> bool:
-    """Reports whether a type, as `msgspec.inspect` describes it, has a dataclass with such defaults anywhere in it."""
+    """Reports whether a type, as described by `msgspec.inspect`, contains a dataclass with such defaults at any depth."""
     seen = set() if seen is None else seen
     if id(info) in seen or not isinstance(info, (msgspec.inspect.Type, msgspec.inspect.Field, tuple)):
         return False

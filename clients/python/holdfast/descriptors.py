@@ -31,7 +31,7 @@ def check_call(name: str, function: Callable[..., Any], *args: str, **named: Any
 
 @dataclasses.dataclass(frozen=True)
 class StateDescriptor:
-    """Declares a state. The operator finds it again by its `name`, which must be unique within the operator.
+    """Declares a state. The operator identifies the state by `name`, which must be unique within the operator.
 
     `type` is int (64 bits), float, str, bytes, bool, a class of protobuf messages, or any other type whose values can be kept: a
     dataclass, a model of pydantic, `dict[int, list[Decimal]]` and so on (docs/state.md). If the type is dict or list, or is
@@ -47,7 +47,7 @@ class StateDescriptor:
         ValueStateDescriptor("total", float, type_version=1, migrate=in_euros)
 
     `migrate={0: from_first, 1: from_second}` names a function for each older version. Keep these functions for as long as old
-    values may exist. Each old value is converted when it is read, and written again when it changes."""
+    values may exist. Each old value is converted when it is read, and written again when the value changes."""
 
     name: str
     type: Any = None
@@ -119,7 +119,7 @@ class ValueStateDescriptor(StateDescriptor):
 
 @dataclasses.dataclass(frozen=True)
 class ListStateDescriptor(StateDescriptor):
-    """Declares a list per key. `type` is the type of its elements, each of at most 128 KiB."""
+    """Declares a list per key. `type` is the type of the elements, each of at most 128 KiB."""
 
     kind = job.STATE_KIND_LIST
 
@@ -132,8 +132,8 @@ class ListStateDescriptor(StateDescriptor):
 
 @dataclasses.dataclass(frozen=True)
 class MapStateDescriptor(StateDescriptor):
-    """Declares a map per key of the stream. `type` is the type of its values, and `key_type` is str, bytes, int, float or bool.
-    An entry may be at most 128 KiB."""
+    """Declares a map per key of the stream. `type` is the type of the map's values, and `key_type` is str, bytes, int, float or
+    bool. An entry may be at most 128 KiB."""
 
     key_type: Any = str
     kind = job.STATE_KIND_MAP

@@ -54,7 +54,7 @@ class Pages:
 
 
 class DividedList(list[Any]):
-    """A list that has not been read yet. Added elements exist only in the pending change of its entry."""
+    """A list that has not been read yet. Added elements exist only in the pending change of the list's entry."""
 
     def __init__(self, pages: Pages) -> None:
         super().__init__()

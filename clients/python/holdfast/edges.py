@@ -297,8 +297,8 @@ class EdgeStage(Stage):
 
 
 class OriginStage(EdgeStage):
-    """The stage at which values leave for `final()`. Provisional values are partitioned by their origin, and the others keep
-    their order.
+    """The stage at which values leave for `final()`. Provisional values are partitioned by their origin, and the other values
+    keep their order.
     """
 
     keyed_by_origin = True

@@ -21,7 +21,7 @@ def leave(
     env: Graph, inputs: Iterable[Input], uid: str, takes: Any, gives: Any, states: Iterable[StateDescriptor], key_type: Any,
     timers: bool,
 ) -> tuple[Node, Input]:
-    """Adds the operator. Returns it, together with the input for the downstream operator."""
+    """Adds the operator. Returns the operator and the input for the downstream operator."""
     there, back = Abroad(uid, takes), Abroad(uid, gives)
     types = job.Elsewhere(input_type=there.name, output_type=back.name)
     spec = job.Operator(elsewhere=types, states=[*(state.proto() for state in states), *(timer_states() if timers else ())])

@@ -43,13 +43,13 @@ log = logging.getLogger("holdfast")
 class StreamExecutionEnvironment(Settings):
     """The environment in which a job is built and executed. Use it from one thread. Other threads may only call `stop`.
 
-    `addresses` are the nodes' addresses, as host:port. Without any, it uses HOLDFAST_ADDRESS (comma-separated), or else the
-    current local cluster of this machine (`holdfast cluster start`), or else 127.0.0.1:7070.
+    `addresses` are the nodes' addresses, as host:port. If none are given, the environment uses HOLDFAST_ADDRESS
+    (comma-separated), or else the current local cluster of this machine (`holdfast cluster start`), or else 127.0.0.1:7070.
 
-    It also reads HOLDFAST_SUBMISSION_ID, HOLDFAST_PROCESS_ID, HOLDFAST_PARALLELISM, HOLDFAST_TASK_SLOTS, HOLDFAST_JOB_NAME and
-    the HOLDFAST_TLS_ variables. HOLDFAST_RELEASE names the version of the program, which is a hash of its source files by
-    default. A program with a different release takes over the job. HOLDFAST_READY_FILE and HOLDFAST_READY_ADDRESS answer
-    readiness probes.
+    The environment also reads HOLDFAST_SUBMISSION_ID, HOLDFAST_PROCESS_ID, HOLDFAST_PARALLELISM, HOLDFAST_TASK_SLOTS,
+    HOLDFAST_JOB_NAME and the HOLDFAST_TLS_ variables. HOLDFAST_RELEASE names the version of the program; the default is a hash of
+    the program's source files. A program with a different release takes over the job. HOLDFAST_READY_FILE and
+    HOLDFAST_READY_ADDRESS answer readiness probes.
 
     Settings that the program does not set come from the file that HOLDFAST_CONFIG names and from variables such as
     HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL (docs/configuration.md)."""
@@ -88,10 +88,10 @@ class StreamExecutionEnvironment(Settings):
     def from_source(self, source: Any, deserializer: Any = None, uid: str = "") -> DataStream:
         """Starts a stream with the records of a KafkaSource, a FileSource, a ConnectorSource or a CursorSource.
 
-        For a source with a format, the second argument is the class of its rows, such as a dataclass; by default the rows are
+        For a source with a format, the second argument is the class of the rows, such as a dataclass; by default the rows are
         dicts. For other topics, the second argument turns a confluent_kafka.Message into a value; by default the values are the
-        text of the records. `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source.
-        The default uid is "source"; an additional source with a format is named after its first topic or path."""
+        text of the records. `JsonDeserializationSchema` reads JSON. The job finds the source's positions again by `uid`. The
+        default uid is "source"; an additional source with a format is named after its first topic or path."""
         if isinstance(source, (str, os.PathLike, list)):
             raise JobProgramError(
                 f"{source!r:.100} is not a source: use FileSource(path, format), KafkaSource or from_collection"
@@ -110,8 +110,8 @@ class StreamExecutionEnvironment(Settings):
         return stream
 
     def from_collection(self, collection: Iterable[Any], type_info: Any = None, uid: str = "collection") -> DataStream:
-        """Starts a bounded stream with the values of a list, which must be the same in every process. `type_info` is their
-        class, for operators that keep them in state. A job that continues an earlier run does not read the list again."""
+        """Starts a bounded stream with the values of a list, which must be the same in every process. `type_info` is the class of
+        the values, for operators that keep values in state. A job that continues an earlier run does not read the list again."""
         return self.from_source(of_collection(collection), type_info, uid)
 
     def add(self, node: Node) -> Node:
@@ -183,12 +183,12 @@ class StreamExecutionEnvironment(Settings):
 
     def execute(self, job_name: str = "") -> None:
         """Submits the job, or joins it if it is already running, and processes this process's share until the job has FINISHED.
-        By then its output is in its files, tables and committed sinks. HOLDFAST_JOB_NAME overrides the name.
+        By then the job's output has reached the files, tables and committed sinks. HOLDFAST_JOB_NAME overrides the name.
 
-        SIGINT and SIGTERM raise StoppedError after the current record; a second one ends the process at once. Signals reach only
-        the main thread, so use `stop` if `execute` runs in another thread. Raises JobError if the job was cancelled or has
-        failed, StatusError if a node refuses it, and JobProgramError if the program can never run. Uncaught errors end the
-        program with the exit status that `exit_code` gives for them."""
+        SIGINT and SIGTERM raise StoppedError after the current record; a second signal ends the process at once. Signals reach
+        only the main thread, so use `stop` if `execute` runs in another thread. Raises JobError if the job was cancelled or has
+        failed, StatusError if a node refuses the job, and JobProgramError if the program can never run. An uncaught error ends
+        the program with the exit status that `exit_code` returns for that error."""
         name = os.environ.get("HOLDFAST_JOB_NAME") or job_name or os.path.basename(sys.argv[0]).removesuffix(".py") or "job"
         log_to_stderr()
         while self._notes:
@@ -222,7 +222,7 @@ class StreamExecutionEnvironment(Settings):
         complete(request)
 
         def accept(accepted: job.JobSpec) -> None:
-            """Passes each sink its specification as the cluster has stored it."""
+            """Gives each sink the version of the sink's specification that the cluster has stored."""
             check_accepted(spec, accepted)
             if spec.strict_time and not accepted.strict_time:
                 raise JobProgramError("the program asks for strict time, which the nodes do not support yet: upgrade them")
@@ -256,12 +256,12 @@ class StreamExecutionEnvironment(Settings):
             job.execute()
 
         The environment only says how to reach the cluster. The job's settings and checkpoints come from the program that submits
-        it."""
+        the job."""
         return Attached(self, job_name)
 
     def stop(self) -> None:
-        """Ends `execute`, which raises StoppedError in its thread after the current record; the job waits for another process.
-        Any thread may call this method, even before `execute` has begun. `execute` may be called again after that."""
+        """Ends `execute`, which raises StoppedError after the current record. The job then waits for another process. Any thread
+        may call `stop`, even before `execute` has begun. Afterwards, `execute` may be called again."""
         self._stopped.set()
 
 

@@ -15,8 +15,8 @@ from ._proto import status_pb2
 from ._proto.operator_pb2 import FAILURE_CLASS_EXTERNAL
 
 EXIT_REFUSED = 78
-"""Exit status of a program that can never run, or whose job is refused for good: EX_CONFIG. `holdfast run` does not start it
-again."""
+"""Exit status of a program that can never run, or whose job is refused for good: EX_CONFIG. `holdfast run` does not restart such
+a program."""
 
 
 EXIT_INTERRUPTED = 130
@@ -30,11 +30,11 @@ class HoldfastError(Exception):
 class JobProgramError(HoldfastError, ValueError):
     """The program can never run: its graph, its settings or the configuration are wrong.
 
-    A program that does not catch it ends with a traceback and the exit status EXIT_REFUSED."""
+    A program that does not catch this error ends with a traceback and the exit status EXIT_REFUSED."""
 
 
 class StateError(HoldfastError):
-    """State was used where it is not available, or with a value that it cannot store."""
+    """State was used where it is not available, or with a value that the state cannot store."""
 
 
 class TooLargeError(StateError):
@@ -42,7 +42,7 @@ class TooLargeError(StateError):
 
 
 class UnreadableError(HoldfastError, ValueError):
-    """The input of a source is not a valid row, or does not match the class of its stream."""
+    """The input of a source is not a valid row, or does not match the stream's class."""
 
 
 class Failure(HoldfastError):
@@ -137,8 +137,8 @@ def exit_code(error: BaseException | None) -> int:
 
 
 def _with_status(show: Callable[..., Any]) -> Callable[..., Any]:
-    """An excepthook that exits with the status of a JobProgramError after showing its traceback. The error is not a SystemExit,
-    because that would hide the traceback with the faulty line of the program."""
+    """An excepthook that exits with the status of a JobProgramError after showing the error's traceback. The error is not a
+    SystemExit, because that would hide the traceback with the faulty line of the program."""
 
     def hook(kind: type[BaseException], error: BaseException, trace: Any) -> None:
         show(kind, error, trace)

@@ -92,7 +92,7 @@ class SourceTimes:
         self._times.note(start, stop)
 
     def wait(self) -> float:
-        """Returns the seconds until there may be something to report. A split can stop being at its end although no record
+        """Returns the seconds until there may be something to report. A split can cease to count as fully read although no record
         arrives.
         """
         return max(self._told_at + TELL_EVERY - time.monotonic(), 0)

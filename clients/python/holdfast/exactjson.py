@@ -1,7 +1,7 @@
 """A JSON encoding that restores values exactly (docs/protocol.md, 5.9).
 
-Most values are plain JSON. A text that begins with a space is extended JSON. In it, an object whose only key begins with $
-encodes a value that JSON cannot represent, such as {"$tuple":[1,2]}."""
+Most values are plain JSON. A text that begins with a space is extended JSON. In extended JSON, an object whose only key begins
+with $ encodes a value that JSON cannot represent, such as {"$tuple":[1,2]}."""
 
 from __future__ import annotations
 
@@ -231,7 +231,7 @@ class ExactJson:
         raise Unkept(f"a {kind.__name__} cannot be kept{advice}", value)
 
     def _lose(self, kind: type, base: type) -> None:
-        """Handles an instance of a class that the declared type does not name. It comes back as its base type."""
+        """Handles an instance of a class that the declared type does not name. The instance is restored as the base type."""
         if kind not in self._lost and base not in (float, numbers.Integral, numbers.Real):  # numbers are equal
             self._lost.add(kind)
             log.warning("%s: a %s comes back as %s, unless its type names that class", self._state, kind.__name__, base.__name__)

@@ -1,4 +1,4 @@
-"""One call of `execute`: the job is submitted, and the slots of this process run until it ends or the program is stopped."""
+"""One call of `execute`: the job is submitted, and the slots of this process run until the job ends or the program is stopped."""
 
 from __future__ import annotations
 
@@ -305,7 +305,7 @@ class Execution:
 
 def _join_threads(earlier: set[threading.Thread]) -> None:
     """Waits for the threads that the client and gRPC have started during the job. At exit, Python stops daemon threads wherever
-    they are, and a finalizer could wait forever for a lock that one of them holds."""
+    they are, and a finalizer could wait forever for a lock that one of those threads holds."""
     until = time.monotonic() + JOIN_WITHIN
     for thread in set(threading.enumerate()) - earlier:
         module = getattr(getattr(thread, "_target", None), "__module__", None) or ""

@@ -51,7 +51,7 @@ class Unit(NamedTuple):
     origin: str  # the operator that it belongs to
     key: Any
     what: str  # for people
-    content: dict[str, Any]  # the content of its dead letter, apart from the key
+    content: dict[str, Any]  # the content of the dead letter, apart from the key
     timestamp: int
     number: int = 0  # how many of the attempt's units succeeded before this one
 
@@ -166,7 +166,7 @@ def named(place: Place) -> dict[str, str]:
 
 
 def dead_letter(record: Any, why: Failed, job: str, **for_replay: str) -> ProducerRecord:
-    """Returns the record with headers that say where and why it failed."""
+    """Returns the record with headers that say where and why the record failed."""
     kind = type(why.error)
     said = {
         **{name: value for name, value in metadata(record, why).items() if name in SAID}, "job": job,
@@ -255,8 +255,8 @@ class Tolerance:
         self, bounds: Bounds, letters: Letters | None, job: str, errors: RecordErrors | None = None,
         own: Mapping[str, Policy] | None = None,
     ) -> None:
-        """`errors` and `letters` belong to the job's policy, which skips records by default. `own` maps operator uids to their
-        own policies.
+        """`errors` and `letters` belong to the job's policy, which skips records by default. `own` maps each operator's uid to
+        that operator's own policy.
         """
         self._bounds, self._job, self._own = bounds, job, own or {}
         self._default = Policy(errors or RecordErrors("skip" if letters is None else "dead-letter"), letters)
@@ -267,7 +267,7 @@ class Tolerance:
         self.units = 0  # successful units other than records
         self._batch = self._next = 0  # the numbers of the batch's first record, and of the record after the newest failure
         self._row = self._unit_row = self._failed_units = self._units_before = 0
-        self._samples: deque[tuple[float, int, int]] = deque()  # a time, with the counts of units and failures before it
+        self._samples: deque[tuple[float, int, int]] = deque()  # a time, with the counts of units and failures until then
         self._log_begins, self._logged = -LOG_WINDOW, 0
 
     def policy(self, error: BaseException, operator: str) -> Policy:
@@ -283,13 +283,13 @@ class Tolerance:
         return not isinstance(error, Failure) and self.policy(error, culprit(error, operator)).errors.passes_over()
 
     def give_up(self) -> None:
-        """Makes the current error end the attempt. After a unit has exhausted its retries, the units that enclose it are not
-        retried.
+        """Makes the current error end the attempt. After a unit has exhausted its retries, the units that enclose that unit are
+        not retried.
         """
         self._default, self._own = FAIL, {}
 
     def begin(self, done: int) -> None:
-        """Starts a batch, given the number of records before it."""
+        """Starts a batch, given the number of records that precede the batch."""
         self._batch, now = done, time.monotonic()
         while self._samples and now - self._samples[0][0] > WINDOW:
             self._samples.popleft()
@@ -304,7 +304,7 @@ class Tolerance:
         return first in failed and all(i in failed for i in range(first, index))
 
     def take(self, index: int, record: Any, why: Failed) -> None:
-        """Counts a failed record of the batch and passes it on, unless the failure limit is exceeded."""
+        """Counts a failed record of the batch and passes the record on, unless the failure limit is exceeded."""
         number = self._batch + index
         self._row = self._row + 1 if number == self._next else 1
         self._next, self.count = number + 1, self.count + 1

@@ -28,7 +28,7 @@ class FileSource(ConnectorSource):
         orders = env.from_source(FileSource("data/orders/*.csv", Csv(), event_time="at"), Order)
 
     A path without a scheme is relative to the working directory. The path must be below the nodes' connector.allowed-roots. The
-    source ends when it finds no more files, unless `watch` says how often to look for new ones. `event_time` names the column
+    source ends when it finds no more files, unless `watch` says how often to look for new files. `event_time` names the column
     with the timestamp of each record."""
 
     def __init__(

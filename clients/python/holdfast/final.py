@@ -14,14 +14,14 @@ from .timers import TimeDomain
 from .totals import moment
 
 PASSED_ON, REVISES = 1, 2
-"""Flags in the first byte of a held value. The first flag marks a value that was emitted because its maximum wait expired; no
-data follows that flag. The second flag is set if an earlier version was emitted."""
+"""Flags in the first byte of a held value. PASSED_ON marks a value that was emitted because its maximum wait expired; no data
+follows this flag. REVISES is set if an earlier version was emitted."""
 WAIT = "wait:"  # a timer prefix, followed by the time of the values whose wait has expired
 DEFAULT_MAX_IDLE_LAG = 300_000  # ms
 
 
 class Final(Builtin):
-    """Emits each value once, when it can no longer be withdrawn. It stores provisional values under the first byte of their
+    """Emits each value once, when it can no longer be withdrawn. Each provisional value is stored under the first byte of its
     origin, so that there are few keys to fetch."""
 
     __name__ = "final"
@@ -113,7 +113,7 @@ class Final(Builtin):
         return Unit("result", self._operator.uid, None, f"a result of {moment(kept.time)}", {"result": value}, kept.time)
 
     def _note_wait(self, time: int) -> None:
-        """Warns about the first result that has to wait because the clock, not the data, closed its window."""
+        """Warns about the first result that has to wait because the clock, not the data, closed the result's window."""
         if "final-waits" not in self._tally.notices:
             self._tally.notice("final-waits", (
                 f"the input has paused, and final() holds a result of {moment(time)} until newer records show that it is "

@@ -53,7 +53,7 @@ def passes_on(node: Any, given: Any) -> bool:
 
 
 def is_provisional(given: Any) -> bool:
-    """Reports whether the values of an input can be provisional. The operator that emits them must have been planned."""
+    """Reports whether the values of an input can be provisional. The operator that emits the values must have been planned."""
     node, definition = given.node, given.node.flow.definition
     if given.tag and definition is not None:  # late records
         return False
@@ -79,7 +79,7 @@ def plan(node: Any, strict: bool) -> None:
     flow.own_lag = min(definition.allowed_lateness_ms, MOST_LAG)
     expects_provisional = flow.provisional or node.built_in is not None  # the nodes expect every input to be provisional
     if definition.windows.gap_ms and _closes_by_event_time(definition) and (not strict or expects_provisional):
-        flow.own_lag += 1  # a value that comes right after a session's last millisecond still joins it
+        flow.own_lag += 1  # a value right after a session's last millisecond still joins the session
 
 
 def route(nodes: Sequence[Any]) -> None:

@@ -57,8 +57,8 @@ def _columns(columns: str | type | None) -> str | None:
 class Csv(Format):
     """CSV files with a header.
 
-    `columns` is a class, or a string in the notation of Flink SQL: "id BIGINT NOT NULL, amount DECIMAL(12,2)". Without it, a
-    source converts the CSV text according to the fields of the stream's class. `time_zone` is the zone of times without an
+    `columns` is a class, or a string in the notation of Flink SQL: "id BIGINT NOT NULL, amount DECIMAL(12,2)". Without `columns`,
+    a source converts the CSV text according to the fields of the stream's class. `time_zone` is the zone of times without an
     offset, and `date_order` (DMY, MDY or YMD) says how to read 01/02/2026. With `escape_formulas`, a sink escapes text that a
     spreadsheet would otherwise run as a formula."""
 
@@ -108,7 +108,8 @@ class Registry(Format):
     """Kafka records whose Avro, Protobuf or JSON schema is in a Schema Registry.
 
     `password` and `token` refer to secrets stored on the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}. A source reads Avro
-    records with `schema` as the reader's schema. A sink writes with `schema`, or else with the newest schema of its subject."""
+    records with `schema` as the reader's schema. A sink writes with `schema`, or else with the newest schema of the registry
+    subject."""
 
     def __init__(
         self, url: str, *, user: str | None = None, password: str | None = None, token: str | None = None,

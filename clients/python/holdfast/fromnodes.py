@@ -54,7 +54,7 @@ class Rows(Typed):
             raise
 
     def original(self, batch: pb.OutputBatch, row: int, held: bytes) -> Record:
-        """Returns a record in the form that its dead letter needs."""
+        """Returns a record in the form that the record's dead letter needs."""
         return _BareRecord(batch, row, None, held).as_input()
 
 

@@ -41,8 +41,8 @@ class Owner(Protocol):
 
 
 class RuntimeContext:
-    """Tells a function where it runs, and gives it state. State can be declared only in `open`, and every call of `open` must
-    declare the same states."""
+    """Tells a function where it runs, and gives the function access to state. State can be declared only in `open`, and every
+    call of `open` must declare the same states."""
 
     def __init__(self, operator: Owner) -> None:
         self._operator = operator
@@ -83,8 +83,8 @@ class RuntimeContext:
     def get_operator_list_state(
         self, name: str, type: Any, *, type_version: int = 0, migrate: Migrate = None, renamed: Mapping[str, str] | None = None
     ) -> OperatorListState[Any]:
-        """Returns a list that belongs to this subtask. When the parallelism changes, its elements are distributed evenly. Its
-        types, and changes to them, follow the rules of keyed state."""
+        """Returns a list that belongs to this subtask. When the parallelism changes, the list's elements are distributed evenly.
+        Element types, and changes to those types, follow the rules of keyed state."""
         return self._operator.operator_state(name, SPLIT_DISTRIBUTE, (type, type_version, migrate, renamed))
 
     def get_union_list_state(
@@ -176,7 +176,7 @@ class FilterFunction(Function):
 
 
 class FlatMapFunction(Function):
-    """Turns each value into any number of values: it yields them, or returns an iterable or None."""
+    """Turns each value into any number of values. The function yields the results, or returns an iterable or None."""
 
     def flat_map(self, value: Any) -> Iterable[Any] | None:
         raise NotImplementedError

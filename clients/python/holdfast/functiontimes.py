@@ -31,9 +31,9 @@ class FunctionTimes:
         self.shares: list[probe.FunctionTime] = []  # of the last window
 
     def marked(self, function: Any, uid: str) -> Any:
-        """Returns a copy of a function whose running time is charged to an operator. The copy has its own code object, which
-        identifies its frames, so calls have no extra cost. Other callables are returned unchanged, and their time is charged to
-        their caller."""
+        """Returns a copy of a function whose running time is charged to an operator. The copy's stack frames are recognized by a
+        separate code object, so calls have no extra cost. Other callables are returned unchanged, and their time is charged to
+        the caller."""
         if isinstance(function, MethodType):
             return MethodType(self.marked(function.__func__, uid), function.__self__)
         if not isinstance(function, FunctionType):
@@ -65,7 +65,7 @@ def sample(attempts: Iterable[FunctionTimes]) -> None:
         gc.disable()  # before Python 3.12 a collection can start, and run finalizers, while another thread's frame is read
         try:
             frames, now = sys._current_frames(), time.monotonic()
-            del frames[threading.get_ident()]  # otherwise this frame would refer to itself, and keep the others alive
+            del frames[threading.get_ident()]  # otherwise this frame would refer to itself, and keep the other frames alive
             for times in attempts:
                 times.take(frames.get(times.thread), now)
         finally:

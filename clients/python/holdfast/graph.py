@@ -1,4 +1,4 @@
-"""The operators of a job, and how an attempt connects the operators of its chain. The cluster decides the chains."""
+"""The operators of a job, and how an attempt connects the operators of the attempt's chain. The cluster decides the chains."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ KEYED = (job.PARTITIONING_HASH, job.PARTITIONING_CO_PARTITIONED)
 
 @dataclasses.dataclass(eq=False)
 class Input:
-    """An input of an operator: the output of another operator, and how its records are partitioned."""
+    """An input of an operator: the output of another operator, and how the records are partitioned."""
 
     node: Node
     partitioning: Any = job.PARTITIONING_FORWARD
@@ -83,8 +83,8 @@ class Node:
     assigner: Any = None  # assigns timestamps to the source's records from this operator's output
     is_table: bool = False  # a source that is read to its end before time advances
     enter: Callable[[Task], None] | None = None  # builds the chain of a source whose records the program does not deserialize
-    follows: Node | None = None  # for the source of a topic between two parts, the sink that writes it
-    serves: Node | None = None  # the sink for which it was added, and whose settings it shares
+    follows: Node | None = None  # for the source of a topic between two parts, the topic's sink
+    serves: Node | None = None  # the sink that this operator serves, and whose settings it shares
     flow: Flow = dataclasses.field(default_factory=Flow)
 
     def read(self, inputs: Iterable[Input]) -> None:
@@ -102,7 +102,8 @@ class Node:
         return any(given.partitioning in KEYED for given in self.inputs)
 
     def connect(self, task: Task, behind: Stage | None, tag: str = "") -> Any:
-        """Builds the operators downstream of this operator, or of one of its side outputs, and passes each value to all of them.
+        """Builds the operators downstream of this operator, or of one of its side outputs, and passes each value to all those
+        operators.
         """
         if (self, tag) in task.made:  # for another input
             return task.made[self, tag]
@@ -142,7 +143,7 @@ class Node:
         return declared[0] if declared else None
 
     def sides(self, task: Task, behind: Stage | None) -> dict[str, Any]:
-        """Like `connect`, for all side outputs that are read. The result is keyed by the ids of their tags."""
+        """Like `connect`, for all side outputs that are read. The result is keyed by tag id."""
         tags = dict.fromkeys(given.tag.tag_id for _, given in self.consumers if given.tag)
         return {tag: self.connect(task, behind, tag) for tag in tags}
 
@@ -167,7 +168,7 @@ class Node:
             task.heads[edge.id] = Head(given.node.uid, crossing(given), selector, take, task.withdrawals.into(self, given), keys)
 
     def spec(self, parallelism: int, max_parallelism: int, strict_time: bool = False) -> job.Operator:
-        """Returns the operator's part of the job's specification. It opens the function to learn its states."""
+        """Returns the operator's part of the job's specification. The function is opened to find out which states it declares."""
         plan(self, strict_time)
         spec = job.Operator(
             uid=self.uid, name=self.title or self.name, parallelism=self.parallelism or parallelism,
@@ -285,7 +286,7 @@ def crossing(given: Input) -> Crossing:
 
 
 def _counted(task: Task, slot: int, out: Any, in_batches: bool) -> Any:
-    """Returns a function that counts values in a slot of the totals, samples them for a peek, and passes them on."""
+    """Returns a function that counts values in a slot of the totals, samples the values for a peek, and passes them on."""
     totals, tap = task.totals, task.samples.tap(slot)
 
     def batch(values: list[Any], records: Sequence[int]) -> None:
@@ -326,8 +327,8 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
 
 def _join(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
     """Builds an operator that has several inputs within its chain. Some of the inputs may have passed through a stage and others
-    not, so the operator takes one value at a time, after a shared stage. A keyed input that has no earlier stage gets its own, so
-    that the keys of a batch are fetched together."""
+    not, so the operator takes one value at a time, after a shared stage. A keyed input that has no earlier stage gets a separate
+    stage, so that the keys of a batch are fetched together."""
     relay = task.made.setdefault(node, Stage(Operator(node.uid, False, task), None, None))
     take, stage = node.build(task, given, relay), behind or Stage(relay.operator, None, None)  # type: ignore[misc]
     own = task.made.get(given)

@@ -20,7 +20,7 @@ log = logging.getLogger("holdfast")
 
 
 class JobReport:
-    """Polls the job's description, but only while this process has no work or the nodes publish its output."""
+    """Polls the job's description, but only while this process has no work or the nodes publish the job's output."""
 
     def __init__(
         self, job_id: str, spec: job.JobSpec, nodes: Nodes, busy: Callable[[], bool], suspended: Callable[[int], None],

@@ -31,10 +31,11 @@ REMEMBERED_MISSES = 4096
 
 class IntervalJoin(Joining):
     """Joins values of a key whose timestamps are within an interval of each other. Each value is stored until data time shows
-    that no partner can arrive. A left value without a partner is emitted when the watermark passes its interval, and is withdrawn
-    if a partner arrives after all.
+    that no partner can arrive. A left value without a partner is emitted when the watermark passes the end of the value's
+    interval, and is withdrawn if a partner arrives after all.
 
-    A provisional value is kept among the others. Its withdrawal removes it, and withdraws its pairs."""
+    A provisional value is stored together with the other values. If the value is withdrawn, it is removed, and the pairs that
+    contain it are withdrawn too."""
 
     def __init__(self, join: Join, lower: int, upper: int) -> None:
         super().__init__(join)
@@ -154,7 +155,7 @@ class IntervalJoin(Joining):
         return time + max(self._bounds[0][1], 0)
 
     def _take_back(self, inputs: Sequence[Input]) -> None:
-        """Removes withdrawn values, and withdraws their results."""
+        """Removes withdrawn values, and withdraws the results derived from those values."""
         for kept in inputs:
             (side, number), time = place_of(kept), kept.time
             lower, upper = self._bounds[side]
@@ -175,7 +176,8 @@ class IntervalJoin(Joining):
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
         """Emits the left values whose wait has ended, discards expired values, and sets the timers for the earliest remaining
-        ones. Because each timer sets the next one, all values are discarded even if a new program version changes the bounds."""
+        values. Because each timer sets the next one, all values are discarded even if a new program version changes the
+        bounds."""
         if self._inputs.exist:
             self._results.stale.clear()
             self._take_back(self._inputs.take_withdrawn(name))
@@ -206,7 +208,8 @@ class IntervalJoin(Joining):
 
 
 class TableJoin(Joining):
-    """Joins each value with the newest row of its key. While the table is read, at the start of each attempt, the values wait.
+    """Joins each value with the newest row for the value's key. While the table is read, at the start of each attempt, the values
+    wait.
 
     The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through. A provisional
     row stays among the provisional inputs until another row replaces it, because the table does not hold back data time."""
@@ -316,8 +319,9 @@ class TableJoin(Joining):
 
 
 class TableJoinAsOf(Joining):
-    """Joins each value with the row that its key had at the time of the value, once the watermark has reached that time. If data
-    time has not reached that time yet, the value stays in state with a flag, and is joined again if its row changes."""
+    """Joins each value with the row that was current for the value's key at the value's timestamp, once the watermark has reached
+    that time. If data time has not reached that time yet, the value stays in state with a flag, and is joined again if the
+    matching row changes."""
 
     def definition(self) -> job.OperatorDefinition:
         return _table_definition(job.OPERATOR_KIND_TABLE_JOIN_AS_OF, self._join)
@@ -446,7 +450,9 @@ class TableJoinAsOf(Joining):
             self._results.end()
 
     def _reach(self, time: int) -> None:
-        """Joins the values with one timestamp. If data time has passed it, discards everything that later values do not need."""
+        """Joins the values with one timestamp. If data time has passed that timestamp, discards everything that later values do
+        not need.
+        """
         if time > self._time.data_time:
             self._join_all(time)
             self._time.set_timer(DATA_TIME, time, "")
@@ -464,7 +470,8 @@ class TableJoinAsOf(Joining):
             self._joined_all(map(itemgetter(2), items), rows, time)
 
     def _join_all(self, time: int, again: bool = False) -> None:
-        """Joins the waiting values of a time. With `again`, it also joins those that have already been joined."""
+        """Joins the waiting values with the given timestamp. With `again`, values that have already been joined are joined again.
+        """
         for _, number, value in self._waiting.items(time, time + 1):
             if number < FLAGGED:
                 self._join_one(time, number, value, again)
@@ -476,7 +483,7 @@ class TableJoinAsOf(Joining):
                 self._counts[self._tally.revised] += self._put(time, number - FLAGGED, value, True)
 
     def _join_one(self, time: int, number: int, value: Any, revises: bool) -> None:
-        """Joins a value for the first time. The value stays in state for as long as its row may change."""
+        """Joins a value for the first time. The value stays in state for as long as the matching row may change."""
         self._waiting.remove_one(time, number)
         if time > self._time.data_time and self._task.withdraws:
             self._waiting.add(time, number + FLAGGED, value)
@@ -484,7 +491,7 @@ class TableJoinAsOf(Joining):
         self._put(time, number, value, revises)
 
     def _put(self, time: int, number: int, value: Any, revises: bool) -> bool:
-        """Emits the result of a value, and reports whether it has one."""
+        """Emits the result of a value, and reports whether there was a result."""
         if (row := self._row_at(time)) is None and not self._join.left:
             return False
         label = REVISION if revises else PLAIN

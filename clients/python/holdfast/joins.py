@@ -58,8 +58,8 @@ class JoinedWindows(Generic[S]):
         return JoinedWindows(self._streams, dataclasses.replace(self._plan, late=output_tag))
 
     def apply(self, function: Callable[[Any, Any], Any], uid: str = "") -> S:
-        """Calls a function with each pair of values of a key and a window. It returns one value, or yields any number. With
-        how="left" a value of the first stream without a partner is paired with None."""
+        """Calls a function with each pair of values of a key and a window. The function returns one value, or yields any number.
+        With how="left" a value of the first stream without a partner is paired with None."""
         join = join_of(function, self._streams._how, self._streams._types)
         operator = operator_of(dataclasses.replace(self._plan, join=join))
         operator.__name__ = getattr(function, "__name__", "join").replace("<lambda>", "window")

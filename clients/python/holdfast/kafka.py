@@ -40,7 +40,7 @@ OWNED = {
 class KafkaSource:
     """Reads one or more topics. With `topic_pattern`, reads all topics whose whole name matches that regular expression.
 
-    `properties` are librdkafka's, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
+    `properties` are librdkafka properties, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
     isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job without
     a checkpoint starts at `starting_offsets`, which default to the committed offsets of the group or, if there are none, to what
     auto.offset.reset says. The table of a join starts at the earliest offsets. `bounded` gives the offsets at which the source
@@ -50,7 +50,7 @@ class KafkaSource:
     then use the properties, as for an exactly-once sink, so the properties cannot name files but may refer to secrets. Such a
     source cannot be followed by `key_by_co_partitioned`.
 
-    With a `format`, such as Registry(url) or Debezium(), the nodes also read the source, and decode its records to rows.
+    With a `format`, such as Registry(url) or Debezium(), the nodes also read the source, and decode the records to rows.
     `event_time` then names the column with the timestamp of each record."""
 
     def __init__(
@@ -192,7 +192,7 @@ class KafkaSource:
 
     @property
     def readable_here(self) -> bool:
-        """Whether the program can read a record again, for its dead letter."""
+        """Whether the program can read a record again, to write the record's dead letter."""
         return not self.has_secrets and "format" not in self.properties
 
     @property
@@ -202,5 +202,5 @@ class KafkaSource:
 
     @property
     def reset(self) -> str:
-        """Returns auto.offset.reset under the name that Java uses for its value."""
+        """Returns the value of auto.offset.reset, spelled as in Kafka's Java client."""
         return RESET[self.properties["auto.offset.reset"]]

@@ -107,7 +107,7 @@ class Client:
         self._closed = False
 
     def close(self) -> None:
-        """Destroys the AdminClient in this thread. If it were left to the garbage collector, it could be destroyed in one of its
+        """Destroys the AdminClient in this thread. If the garbage collector did this, the client could be destroyed in one of its
         own callbacks or while Python exits, and would then wait for its thread forever."""
         with self._using:
             self._closed = True
@@ -147,7 +147,7 @@ class Client:
             self.outage.check()
 
     def results(self, futures: Futures) -> dict[Any, Any]:
-        """Returns the results of an AdminClient as a dict by key. Raises KafkaException if any of them is an error."""
+        """Returns the results of an AdminClient as a dict by key. Raises KafkaException if any result is an error."""
         found = {}
         for key, future in futures.items():
             while not future.done():
@@ -196,7 +196,7 @@ class Client:
         return len(found.partitions)
 
     def _ids(self, names: list[str]) -> dict[str, bytes]:
-        """Returns the ids of topics. Some services have no ids or do not report them. Positions are then checked only against the
+        """Returns the ids of topics. Some services have no ids or do not report ids. Positions are then checked only against the
         range of offsets.
         """
         try:
@@ -214,8 +214,8 @@ class Client:
     # Offsets
 
     def offsets(self, splits: Iterable[pb.Split], spec: OffsetSpec, committed: bool = False) -> dict[Split, Offset]:
-        """Returns an offset for each split: its first offset, its end, or the offset for a time, which may be -1. With
-        `committed`, the end is the last offset that the source's isolation level allows it to read."""
+        """Returns an offset for each split: the split's first offset, the split's end, or the offset for a time, which may be -1.
+        With `committed`, the end is the last offset that the source's isolation level allows the source to read."""
         names = [(split.topic, split.partition) for split in splits]
         return self.ask(self._offsets, names, spec, committed) if names else {}
 
@@ -242,8 +242,8 @@ class Client:
         return {(p.topic, p.partition): answer for p, answer in answers.items()}
 
     def _listed(self, topic: str, answer: concurrent.futures.Future[Any]) -> None:
-        """An AdminClient keeps using its cached leaders and epochs, whatever errors the brokers return. After an election, it
-        would fail for a quarter of an hour. Requesting the topic's metadata makes it learn the new leaders."""
+        """An AdminClient keeps using its cached leaders and epochs, whatever errors the brokers return. After an election, the
+        client would fail for a quarter of an hour. Requesting the topic's metadata makes the client learn the new leaders."""
         failed = answer.exception() is not None or answer.result().offset == OFFSET_INVALID
         with self._using:
             if failed and topic not in self._refreshing and not (self.stopped.is_set() or self._closed):
@@ -266,8 +266,8 @@ class Client:
         """
         config = self.source.config(self.outage)
         if self._asleep > 1:
-            # If a coordinator is asked for offsets that no transaction is about to change, it may wait forever for a write to its
-            # partition (stateserver/connector/kafka/DESIGN.md).
+            # If a coordinator is asked for offsets that no transaction is about to change, the coordinator may wait forever for a
+            # write to its own partition (stateserver/connector/kafka/DESIGN.md).
             config["isolation.level"] = "read_uncommitted"
         consumer = connect(Consumer, config, self.outage, self.stopped)
         wanted = [TopicPartition(split.topic, split.partition) for split in splits]
@@ -315,7 +315,7 @@ class Client:
         return splits
 
     def set_starts(self, splits: list[pb.Split], at_first: bool = False, wanted: KafkaOffsetsInitializer | None = None) -> None:
-        """Sets the start offsets of splits, either to the offsets in `wanted` or to their first offsets."""
+        """Sets the start offsets of splits, either to the offsets in `wanted` or to the first offsets of the splits."""
         if not splits:
             return
         wanted = wanted or self.source.starting_offsets or self.source.default_offsets

@@ -1,4 +1,4 @@
-"""The end offsets of partitions, as their leaders have recently reported them."""
+"""The end offsets that the partitions' leaders have recently reported."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ LASTS = 2.5  # seconds for which an answer stays valid
 
 
 class Ends:
-    """Requests the end offsets of partitions, once they are needed. Separate requests are needed because a lack of fetched
-    records does not prove that a partition has no more: the broker may be down, or fetching may be paused because the program is
-    behind."""
+    """Requests the end offsets of partitions, once those offsets are needed. Separate requests are needed because a lack of
+    fetched records does not prove that a partition has no more records: the broker may be down, or fetching may be paused because
+    the program is behind."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -34,7 +34,7 @@ class Ends:
         self._grew = self._told = 0  # how often one of them has risen, and how often when `grown` was last called
 
     def ask(self, names: Collection[Split]) -> None:
-        """Sends a request if one is due, without waiting. Only the poller's thread calls it."""
+        """Sends a request if one is due, without waiting. Only the poller's thread calls this method."""
         if not self._wanted or not names or time.monotonic() - self._asked < ASK_EVERY:
             return
         if all(answer.done() for answer in self._open.values()):
@@ -57,7 +57,7 @@ class Ends:
             self._grew += before > 0
 
     def grown(self) -> bool:
-        """Reports whether a topic has gained partitions since the last call. Only one thread may call it."""
+        """Reports whether a topic has gained partitions since the last call. Only one thread may call this method."""
         told, self._told = self._told, self._grew
         return told != self._told
 
@@ -68,6 +68,8 @@ class Ends:
             self._known.pop(name, None)
 
     def recent(self, since: float = 0.0) -> dict[Split, int]:
-        """Returns the known high watermarks that are no older than the given time.monotonic() value. Any thread may call it."""
+        """Returns the known high watermarks that are no older than the given time.monotonic() value. Any thread may call this
+        method.
+        """
         self._wanted, now = True, time.monotonic()
         return {name: end for name, (end, asked, at) in self._known.copy().items() if now - at <= LASTS and asked >= since}

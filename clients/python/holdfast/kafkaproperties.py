@@ -62,7 +62,8 @@ REFUSED = {
 
 
 def texts(properties: Mapping[str, Any], rename: bool = True) -> dict[str, Any]:
-    """Converts property values to librdkafka's strings, and renames them unless `rename` is false. Functions are left unchanged.
+    """Converts property values to librdkafka's strings, and renames the properties unless `rename` is false. Functions are left
+    unchanged.
     """
     names = RENAMED if rename else {}
     return {names.get(name, name): value if callable(value) else _text(value) for name, value in properties.items()}
@@ -73,7 +74,7 @@ def _text(value: Any) -> str:
 
 
 def check(what: str, properties: Mapping[str, Any]) -> None:
-    """Raises an error for properties that can never work, and logs one warning for those that have no effect."""
+    """Raises an error for properties that can never work, and logs one warning for the properties that have no effect."""
     for name, value in properties.items():
         if name in REFUSED:
             raise JobProgramError(f"{what} cannot have {name}: {REFUSED[name]}")

@@ -167,8 +167,9 @@ class Reader:
         return now
 
     def watch(self, stalled: bool = False) -> None:
-        """Periodically checks that the topics have not been recreated, which librdkafka does not notice. It does not wait for the
-        answer. During an outage, and while nothing is fetched, it also requests the end offsets of the splits."""
+        """Periodically checks that the topics have not been recreated, which librdkafka does not notice. This method does not
+        wait for the answer. During an outage, and while nothing is fetched, this method also requests the end offsets of the
+        splits."""
         client = self._client
         client.outage.check()
         self.ends.ask(self._open)
@@ -196,10 +197,10 @@ class Reader:
                 self._answers |= client.describe(topics)
 
     def confirm(self, positions: list[job.Position], answered: Callable[[], None]) -> Callable[[], bool]:
-        """Checks that the positions still belong to the same topics. Any thread may call it. The returned function reports True
-        once the check has succeeded. If the topics have changed, the function never reports True, and `watch` reports the change.
-        The check is skipped while Kafka is down. It is also skipped for a bounded source, because `watch` does not run until that
-        source's end."""
+        """Checks that the positions still belong to the same topics. Any thread may call this method. The returned function
+        reports True once the check has succeeded. If the topics have changed, the function never reports True, and `watch`
+        reports the change. The check is skipped while Kafka is down. The check is also skipped for a bounded source, because
+        `watch` does not run until that source's end."""
         ids = {position.topic: position.topic_id for position in positions if position.topic_id}
         answers = {} if self._bounded or self._client.outage.on else self._client.describe(ids, CONFIRM_WITHIN)
         for answer in answers.values():
@@ -211,7 +212,7 @@ class Reader:
         return lambda: all(same(*answer) for answer in answers.items())
 
     def _cut_at_stops(self, batch: Batch) -> None:
-        """Drops the records at or after the stop offsets of their splits."""
+        """Drops each record that lies at or after its split's stop offset."""
         records, start = batch.records, 0
         ends = [len(records)] if records and len(self.splits) == 1 else run_ends(records, has_one_topic(self.splits))
         for length in map(sub, ends, [0, *ends]):
@@ -248,7 +249,7 @@ class Reader:
         self._bounded = True
 
     def commit(self, positions: list[job.Position]) -> None:
-        """Queues positions to be committed for display. Any thread may call it."""
+        """Queues positions to be committed for display. Any thread may call this method."""
         self._pending = positions
 
     def serve(self) -> None:

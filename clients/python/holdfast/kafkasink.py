@@ -30,8 +30,8 @@ class DeliveryGuarantee(enum.Enum):
     """What a reader of the output sees after failures.
 
     NONE: records may be lost or repeated. AT_LEAST_ONCE: records may be repeated; a checkpoint waits until Kafka has confirmed
-    all output before it. EXACTLY_ONCE: the nodes publish the output of each completed checkpoint, and readers with
-    isolation.level=read_committed see each record once. The last two need checkpoints."""
+    all earlier output. EXACTLY_ONCE: the nodes publish the output of each completed checkpoint, and readers with
+    isolation.level=read_committed see each record once. AT_LEAST_ONCE and EXACTLY_ONCE need checkpoints."""
 
     NONE = job.DELIVERY_GUARANTEE_NONE
     AT_LEAST_ONCE = job.DELIVERY_GUARANTEE_AT_LEAST_ONCE
@@ -47,10 +47,10 @@ class KafkaSink:
     records may name.
 
     The key of a record decides its partition as with Kafka's own producer (partitioner=murmur2_random). A job that has already
-    written with another partitioner keeps that one until `partitioner` is set.
+    written with another partitioner keeps that partitioner until `partitioner` is set.
 
     With a `format`, such as Registry(url), values are dataclasses or dicts, or pairs of a key and such a row, and the nodes
-    encode them. The guarantee is then EXACTLY_ONCE. Otherwise it is NONE by default."""
+    encode the values. The guarantee is then EXACTLY_ONCE. Without a format, the default guarantee is NONE."""
 
     def __init__(
         self, topic: str, properties: Mapping[str, Any], guarantee: DeliveryGuarantee | None = None,
@@ -67,7 +67,7 @@ class KafkaSink:
             )
         self._topics, self._guarantee = [topic, *topics], guarantee
         self._properties = texts(properties, rename=guarantee is not DeliveryGuarantee.EXACTLY_ONCE)
-        self.managed = False  # the topics exist only for this job, and are deleted with its state
+        self.managed = False  # the topics exist only for this job, and are deleted with the job's state
         self._partitioners: dict[str, str] = {}  # keyed by the uid of each operator that writes here
 
     def spec(self) -> job.SinkSpec:
@@ -88,7 +88,8 @@ class KafkaSink:
         )
 
     def _check_published(self) -> None:
-        """Checks the properties of an exactly-once sink. The nodes validate their names, because only they know what they accept.
+        """Checks the properties of an exactly-once sink. The nodes validate the property names, because only the nodes know which
+        names are accepted.
         """
         for name, value in self._properties.items():
             if callable(value):

@@ -79,7 +79,7 @@ class Writer(Output):
             raise self._error
 
     def close(self) -> None:
-        """Drops unwritten records. An attempt that ends normally has already waited for them."""
+        """Drops unwritten records. An attempt that ends normally has already waited until all records were written."""
         self._closed.set()
 
     def _confirmed(self) -> int:
@@ -115,7 +115,8 @@ class Writer(Output):
             _drop(producer)  # otherwise its records could be written after the next attempt's output
 
     def _produce(self, producer: Any, first: int, records: list[ProducerRecord]) -> None:
-        """Produces records. Different partitions confirm them in any order, so the records of one call are counted together."""
+        """Produces records. Different partitions confirm records in any order, so the records of one call are counted together.
+        """
         left, batch = [len(records)], self._batch
 
         def report(error: KafkaError | None, record: Message) -> None:
@@ -168,7 +169,7 @@ class Writer(Output):
         return producer
 
     def _look_for_topic(self, producer: Producer) -> None:
-        """Logs once that the topic is missing, long before librdkafka gives up on its records."""
+        """Logs once that the topic is missing, long before librdkafka gives up on the topic's records."""
         if not self._open:
             self._waiting_since = math.inf
         elif self._waiting_since == math.inf:

@@ -1,5 +1,5 @@
-"""Keys of streams and of maps. Besides the scalar types of docs/protocol.md, 5.9, they may be values that Python allows as dict
-keys: dates, enums, UUIDs, tuples and the like. Those are stored as strings."""
+"""Keys of streams and of maps. Besides the scalar types of docs/protocol.md, 5.9, keys may be values that Python allows as dict
+keys: dates, enums, UUIDs, tuples and the like. Such keys are stored as strings."""
 
 from __future__ import annotations
 
@@ -37,8 +37,8 @@ class _Null(bytes):
 
 
 NULL = _Null(b"\xffnull\xff\xf8\x7f")
-"""NULL is the held and stored form of the key None in a window or a join, whatever type the other keys have. It is not valid
-UTF-8, and as a float it is a NaN."""
+"""NULL is the held and stored form of the key None in a window or a join, whatever type the other keys have. The bytes of NULL
+are not valid UTF-8, and as a float they are a NaN."""
 
 log = logging.getLogger("holdfast")
 
@@ -108,7 +108,9 @@ def map_keys(state: str, type_: Any) -> Codec:
 
 
 def _texts(type_: type) -> TextKeys | None:
-    """Returns the TextKeys for a type, or None if the type is not stored as a string. Raises TypeError if it cannot be a key."""
+    """Returns the TextKeys for a type, or None if the type is not stored as a string. Raises TypeError if the type cannot be a
+    key.
+    """
     if type_ in SCALARS:
         return None
     if type_ is type(None):
@@ -194,8 +196,8 @@ class Keys:
         self._named: set[type] = set()  # subclasses of the type that are declared or already logged
 
     def is_known_at_restore(self, checkpoints: bool) -> bool:
-        """Reports whether a later attempt knows the type of the keys before it has seen one. A checkpoint records only scalar
-        types.
+        """Reports whether a later attempt knows the type of the keys before the attempt has seen a key. A checkpoint records only
+        scalar types.
         """
         return self.known_type in (int, float, bool) and (checkpoints or self._declared is not None)
 
@@ -223,8 +225,8 @@ class Keys:
         return self.column(list(map(selector, values)))
 
     def _first(self, selector: Callable[[Any], Any], values: list[Any]) -> list[Any]:
-        """Returns the first keys, and adopts the type that most of them have, so that one odd record does not decide the key
-        type.
+        """Returns the first keys, and adopts the type that most of those keys have, so that one odd record does not decide the
+        key type.
         """
         keys = []
         for value in values:

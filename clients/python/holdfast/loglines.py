@@ -13,7 +13,7 @@ MAX_LINES, LINE_BYTES = 100, 4 << 10
 
 
 class LogLines(logging.Handler):
-    """Keeps the newest lines until a heartbeat of any slot takes them."""
+    """Keeps the newest lines until a heartbeat of any slot carries them to a node."""
 
     def __init__(self) -> None:
         super().__init__(logging.INFO)

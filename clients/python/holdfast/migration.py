@@ -15,13 +15,13 @@ from .typewalk import look_up
 _VERSION = struct.Struct("<I")
 
 Migrate = Callable[[Any], Any] | Mapping[int, Callable[[Any], Any]] | None
-"""A function that converts an older value to the current type, or a dict of such functions by version. The annotation of its
-parameter is the state's old type. Without an annotation, the old type is the current one for int, float, str, bytes and bool, and
-otherwise a plain JSON type such as dict."""
+"""A function that converts an older value to the current type, or a dict of such functions by version. The annotation of the
+function's parameter is the state's old type. Without an annotation, the old type is the current type for int, float, str, bytes
+and bool, and otherwise a plain JSON type such as dict."""
 
 
 class Migrations:
-    """The type of a state, and the conversions from its older versions."""
+    """The type of a state, and the conversions from older versions of the type."""
 
     def __init__(
         self, state: str, type_: Any, version: int = 0, migrate: Migrate = None, renamed: Mapping[str, str] | None = None
@@ -76,8 +76,8 @@ class Migrations:
 
 
 def check_accepted(spec: job.JobSpec, accepted: job.JobSpec) -> None:
-    """Raises an error if a node running an earlier release has accepted the job but ignored its migrations. Such a job would
-    store its values without versions.
+    """Raises an error if a node running an earlier release has accepted the job but ignored the job's migrations. Such a job
+    would store its values without versions.
     """
 
     def versioned(job_spec: job.JobSpec) -> set[tuple[str, str]]:

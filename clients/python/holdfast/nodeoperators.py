@@ -26,7 +26,9 @@ class BuiltInCall:
 
 
 class _Records(Typed):
-    """Encodes the records of a built-in operator. Each record is a list that holds a value and its fields."""
+    """Encodes the records of a built-in operator. Each record is a list that holds a value and the fields extracted from that
+    value.
+    """
 
     def __init__(self, uid: str, call: BuiltInCall, values: Crossing) -> None:
         super().__init__(uid, bytes)
@@ -45,8 +47,8 @@ class _Records(Typed):
 
 
 def add_built_in(env: Graph, inputs: Iterable[Input], call: BuiltInCall, values: Crossing, uid: str) -> tuple[Node, Node]:
-    """Adds a built-in operator with keyed inputs, and the operator that decodes its results. Returns both. `values` encodes
-    the program's values."""
+    """Adds a built-in operator with keyed inputs, and a second operator that decodes the results. Returns both operators.
+    `values` encodes the program's values."""
     named_after = "" if uid else call.name
     uid = uid or env.free_uid(call.name)
     records = _Records(uid, call, values)
@@ -61,7 +63,7 @@ def add_built_in(env: Graph, inputs: Iterable[Input], call: BuiltInCall, values:
 
 
 def settle_built_ins(nodes: Iterable[Node]) -> None:
-    """Copies each built-in operator's uid and settings to the operator that decodes its results."""
+    """Copies each built-in operator's uid and settings to the operator that decodes the built-in operator's results."""
     for node in nodes:
         if node.built_in is None:
             continue

@@ -1,4 +1,4 @@
-"""Which cluster a program talks to, and the connections to its nodes."""
+"""Which cluster a program talks to, and the connections to that cluster's nodes."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ log = logging.getLogger("holdfast")
 
 @dataclasses.dataclass(frozen=True)
 class Tls:
-    """The names of PEM files. They are read for each connection, since they may be rotated. Without a CA file there is no TLS
-    (1).
+    """The names of PEM files. The files are read for each connection, since they may be rotated. Without a CA file there is no
+    TLS (1).
     """
 
     ca: str = ""
@@ -74,9 +74,9 @@ class Nodes:
 
     def turn(self, process: str) -> tuple[int, int]:
         """Returns the index of the node to which the process's next slot first connects, and the direction in which that slot
-        then tries the other nodes. Each process starts at a hash of its id, its slots take turns, and half of the slots go
-        backwards. This spreads the streams of many jobs, and the streams of a lost node, over all nodes. If the first address is
-        a Unix socket, it leads to the local node, and every slot starts there."""
+        then tries the other nodes. The first index is a hash of the process id. Successive slots take successive nodes, and half
+        of the slots try the other nodes in reverse order. This spreads the streams of many jobs, and the streams of a lost node,
+        over all nodes. If the first address is a Unix socket, it leads to the local node, and every slot starts there."""
         given = self._given or 1
         if self.socket:
             return 0, 1
@@ -112,7 +112,8 @@ class Nodes:
 
     def meant(self, named: str, by: str) -> str:
         """Translates an address reported by a node into the address to dial. If a remote node reports a loopback address, the
-        address can only mean this machine's agent. A program in a container can reach that agent only through its Unix socket."""
+        address can only mean this machine's agent. A program in a container can reach that agent only through the agent's Unix
+        socket."""
         return self.socket if self.socket not in ("", by) and _is_loopback(named) and not _is_loopback(by) else named
 
     def silent(self, address: str, why: str) -> str:

@@ -10,8 +10,8 @@ from .errors import JobProgramError
 
 @dataclasses.dataclass(frozen=True)
 class KafkaOffsetsInitializer:
-    """Says where reading starts or ends. It applies only when a job first finds its partitions; a restored job uses its
-    checkpoint."""
+    """Says where reading starts or ends. The initializer applies only when a job first finds its partitions; a restored job uses
+    its checkpoint."""
 
     mode: str
     reset: str = ""
@@ -41,7 +41,7 @@ class KafkaOffsetsInitializer:
     @staticmethod
     def offsets(offsets: Mapping[tuple[str, int], int]) -> KafkaOffsetsInitializer:
         """Gives the next offset for each (topic, partition). Other partitions start at the group's offset, or else at their first
-        offset. As a bound, they stop at their end."""
+        offset. If the offsets are used as a bound, other partitions are read to their end."""
         return KafkaOffsetsInitializer("specific-offsets", named=dict(offsets))
 
     def check(self, prefix: str, has_group: bool) -> None:

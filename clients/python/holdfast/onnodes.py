@@ -25,9 +25,9 @@ log = logging.getLogger("holdfast")
 
 
 class Sources(threading.Thread):
-    """Asks a node to run the plan of the program's sources, and moves to the next node when one fails. It continues until `stop`
-    is called or the job no longer needs the plan. In the latter case, the slots are notified too. If a node refuses the plan,
-    `fatal` says why, and `failed` is set."""
+    """Asks a node to run the plan of the program's sources, and moves to the next node when one fails. This continues until
+    `stop` is called or the job no longer needs the plan. In the latter case, the slots are notified too. If a node refuses the
+    plan, `fatal` says why, and `failed` is set."""
 
     def __init__(
         self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: threading.Event
@@ -112,7 +112,7 @@ def _timer(seconds: float, call: Any) -> threading.Timer:
 
 
 def _why(details: Details, address: str) -> str:
-    """Returns the reason why a stream broke. If the error would also end the next stream, raises it instead."""
+    """Returns the reason why a stream broke. If the error would also end the next stream, raises the error instead."""
     final = {"outcome": "final"}
     if details.code == grpc.StatusCode.UNIMPLEMENTED:
         raise StatusError("VERSION_NOT_SUPPORTED", f"the node at {address} runs a release that cannot run sources", final, True)

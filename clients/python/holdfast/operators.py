@@ -48,7 +48,7 @@ class Operator:
         self.metrics = MetricGroup(task.metrics if task else Registry(), uid)
 
     def open(self, function: Any, lets_records_wait: bool = True) -> None:
-        """Opens the function, and declares its states."""
+        """Opens the function, and declares the function's states."""
         if hasattr(function, "open"):
             function.open(RuntimeContext(self))
         if self.keyed and hasattr(function, "on_timer"):
@@ -69,7 +69,7 @@ class Operator:
         self.opened = True
 
     def former_state(self, descriptor: StateDescriptor) -> Any:
-        """Declares a state that only earlier versions of the program wrote. Returns None if the job does not have it."""
+        """Declares a state that only earlier versions of the program wrote. Returns None if the job does not have that state."""
         if self.task is not None and (self.uid, descriptor.name) not in self.task.state_ids:
             return None
         state = self.keyed_state(descriptor)

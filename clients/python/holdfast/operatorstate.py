@@ -1,4 +1,4 @@
-"""State that belongs to a subtask instead of a key. Each checkpoint contains all of it (docs/protocol.md, 5.11)."""
+"""State that belongs to a subtask instead of a key. Each checkpoint contains all such state (docs/protocol.md, 5.11)."""
 
 from __future__ import annotations
 
@@ -63,8 +63,8 @@ class OperatorListState(Generic[T]):
 
 
 class BroadcastState(Generic[K, V]):
-    """A map that is the same in all subtasks, provided that the program changes it only in response to values that all subtasks
-    receive.
+    """A map that is the same in all subtasks, provided that the program changes the map only in response to values that all
+    subtasks receive.
     """
 
     undo: Undo | None = None

@@ -56,7 +56,7 @@ class OrderedMap(dict[bytes, Any]):
         return default
 
     def insert_run(self, keys: list[bytes], cells: Iterable[Any]) -> None:
-        """Adds entries with ascending keys. The map must have no key from the first of them to the last."""
+        """Adds entries with ascending keys. The map must have no key in the range from the first new key to the last."""
         bounds = self._bounds
         block = self._blocks[index := bisect_right(bounds, keys[0])]
         at = bisect_left(block, keys[0])

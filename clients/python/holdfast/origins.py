@@ -1,4 +1,4 @@
-"""The source records from which the records of a batch derive, and their timestamps (docs/protocol.md, 14.8)."""
+"""The source records from which the records of a batch derive, and the timestamps (docs/protocol.md, 14.8)."""
 
 from __future__ import annotations
 
@@ -145,7 +145,7 @@ class Origins:
         return split if type(split) is Label else REVISION if split == REVISED else None
 
     def withdrawal(self, record: int) -> Withdrawal | None:
-        """Returns the withdrawal that a record represents, or None if it is a value."""
+        """Returns the withdrawal that a record represents, or None if the record is a value."""
         label = self.label(record)
         if label is None or label.stamp is None or not label.stamp.withdrawal:
             return None
@@ -160,7 +160,7 @@ class Origins:
 
     def set_times(self, records: Sequence[int], times: list[int]) -> None:
         """Sets the timestamps that the program assigns to records of a source. The other records have none."""
-        if self._batch is not None:  # a source on the nodes, which derive the watermark themselves
+        if self._batch is not None:  # a source on the nodes; the nodes derive the watermark themselves
             column = self._all_times()
             for record, time in zip(records, times):
                 column[self.first + record] = time

@@ -48,20 +48,20 @@ class RecordErrors(NamedTuple):
 
 
 def fail() -> RecordErrors:
-    """Returns the default policy: a failed record ends the attempt, and the job restarts from its last checkpoint. Setting it
-    explicitly overrides the configuration."""
+    """Returns the default policy: a failed record ends the attempt, and the job restarts from its last checkpoint. Setting this
+    policy explicitly overrides the configuration."""
     return RecordErrors("fail")
 
 
 def skip() -> RecordErrors:
-    """Returns a policy that undoes the effects of a failed record, skips it and counts it."""
+    """Returns a policy that undoes a failed record's effects, and then skips and counts the record."""
     return RecordErrors("skip")
 
 
 def dead_letter(sink: Any) -> RecordErrors:
-    """Returns a policy that undoes the effects of a failed record, and writes it to a KafkaSink as it was read, with headers that
-    say where and why it failed. For a window result, a joined pair or a timer, the dead letter is JSON with the key and the
-    content that failed. A FileSink gets a row for each dead letter.
+    """Returns a policy that undoes the effects of a failed record, and writes the original record to a KafkaSink, with headers
+    that say where and why the record failed. For a window result, a joined pair or a timer, the dead letter is JSON with the key
+    and the content that failed. A FileSink gets a row for each dead letter.
 
     Passing a topic name instead of a sink writes to that topic on the source's Kafka cluster. The guarantee is at-least-once if
     the job has checkpoints."""
@@ -72,8 +72,8 @@ def retry(
     *, initial_backoff: Duration | None = None, max_backoff: Duration | None = None, timeout: Duration | None = None,
     on: Errors = BaseException,
 ) -> RecordErrors:
-    """Returns a policy that undoes the effects of a failed record and tries it again. Use it for outages of a service that a
-    function needs, such as a database:
+    """Returns a policy that undoes the effects of a failed record and tries the record again. Use this policy for outages of a
+    service that a function needs, such as a database:
 
         rows.map(upsert).on_record_error(retry(on=psycopg.OperationalError))
 

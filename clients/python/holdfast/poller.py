@@ -130,7 +130,7 @@ class Poller(threading.Thread):
         return not self._stopped.is_set()
 
     def _notice_slow(self) -> None:
-        """Tells the processing thread that its batch is slow, and its results should be released."""
+        """Tells the processing thread that the current batch is slow, and that the results so far should be released."""
         if self.processing and not self._inbox.events:
             self._inbox.put(None, "slow")
 
@@ -157,7 +157,7 @@ class Poller(threading.Thread):
         self.positions.reach(batch.ends)
 
     def at_ends(self) -> dict[Split, bool]:
-        """Reports for each split, in the order of assignment, whether it is known to have no unprocessed records."""
+        """Reports for each split, in the order of assignment, whether the split is known to have no unprocessed records."""
         return self.positions.at_ends(self.ends() or {})
 
     def ends(self, since: float = 0.0) -> dict[Split, int] | None:
@@ -197,7 +197,7 @@ class Poller(threading.Thread):
         return self._reader.confirm(positions, lambda: self._inbox.put(None, "confirmed")) if self._opened else lambda: True
 
     def lag(self) -> int | None:
-        """Returns how many offsets remain to the known ends of the splits. Any thread may call it."""
+        """Returns how many offsets remain to the known ends of the splits. Any thread may call this method."""
         return self.positions.lag(self._reader.high_watermarks) if self._opened else None
 
     def stop(self) -> None:

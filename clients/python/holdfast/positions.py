@@ -104,14 +104,16 @@ class Positions:
         return all(self._position(name) >= end for name, end in ends.items())
 
     def were_at_ends(self, first: dict[Split, int]) -> bool:
-        """Reports whether each split has been read to its end at least once, or to the end that it had in `first`."""
+        """Reports whether each split has been read to its end at least once, or to the end that `first` records for the split."""
         stopped = self.at_ends({})
         return all(
             name in self._ends or stopped[name] or name in first and self._position(name) >= first[name] for name in self.splits
         )
 
     def lag(self, high_watermarks: dict[Split, int]) -> int | None:
-        """Returns how many offsets remain to the known ends of the splits, or None if no end is known. Any thread may call it."""
+        """Returns how many offsets remain to the known ends of the splits, or None if no end is known. Any thread may call this
+        method.
+        """
         left = []
         for name, offset in list(self._next.items()):
             split, last, end = self.splits[name], self._last.get(name), high_watermarks.get(name)

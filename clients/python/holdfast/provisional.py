@@ -22,8 +22,8 @@ INPUTS = "provisional-inputs"
 The OVERFLOW entry holds the latest timestamp of any input for which there was no room."""
 OVERFLOW = b"\0"
 INPUT_TIMERS, DROP_TIMERS = "input:", "drop:"
-"""Prefixes of timer names. The first prefix is followed by an origin, and its timer fires when that origin's inputs are final.
-The second prefix is followed by TIME:ORIGIN:VERSION, and its timer removes withdrawn inputs at the end of the batch."""
+"""Prefixes of timer names. INPUT_TIMERS is followed by an origin. Such a timer fires when that origin's inputs are final.
+DROP_TIMERS is followed by TIME:ORIGIN:VERSION. Such a timer removes withdrawn inputs at the end of the batch."""
 FIRST_PURGE = 1024  # origins in an index
 ENTRY_BYTES = 128  # the overhead of an input or its timer in state
 SIGN = 1 << 63
@@ -34,8 +34,8 @@ _TIME = struct.Struct(">q")
 
 
 class Results:
-    """Stamps and withdraws the results of an operator. It stores nothing: a result's origin is derived from its key and its
-    place, and versions only increase. Withdrawing a result that was never emitted is harmless."""
+    """Stamps and withdraws the results of an operator. This class stores nothing: a result's origin is derived from the result's
+    key and place, and versions only increase. Withdrawing a result that was never emitted is harmless."""
 
     def __init__(self, operator: Any) -> None:
         self._operator, self._task = operator, operator.task
@@ -48,12 +48,14 @@ class Results:
         """
 
     def may_change(self, time: int) -> bool:
-        """Reports whether a first result with the given timestamp needs a stamp, because the operator may still change it."""
+        """Reports whether a first result with the given timestamp needs a stamp, because the operator may still change the
+        result.
+        """
         return self.stamps and min(time + self._operator.flow.own_lag, END_OF_TIME) > self._operator.time.final_through
 
     def can_stamp(self, time: int) -> bool:
-        """Reports whether a result can get a stamp. A result cannot get one if an earlier version of the program has emitted it
-        unstamped.
+        """Reports whether a result can get a stamp. A result cannot get a stamp if an earlier version of the program has emitted
+        that result unstamped.
         """
         return time > self._unstamped_through
 
@@ -113,8 +115,8 @@ FINAL, LATE, OUTDATED = Admission(), Admission(late=True), Admission(outdated=Tr
 
 class Index:
     """Maps each origin to the subtask's keys that hold inputs from that origin. The index is needed because a withdrawal has no
-    key. It is not stored. Each attempt rebuilds it from the timers of the inputs, so it is also correct after a rescale. It may
-    list keys whose inputs are already gone."""
+    key. The index is not stored: each attempt rebuilds it from the timers of the inputs, so it is correct even after a rescale.
+    The index may list keys whose inputs are already gone."""
 
     def __init__(self, operator: Any) -> None:
         self._operator, self._time = operator, operator.time
@@ -138,8 +140,8 @@ class Index:
         self._used += size
 
     def has_room(self) -> bool:
-        """Reports whether there is room for more provisional inputs. They may use only half of a state's size limit, because
-        after a burst of results the node's warning could come too late.
+        """Reports whether there is room for more provisional inputs. Those inputs may use only half of a state's size limit,
+        because after a burst of results the node's warning could come too late.
         """
         task, passed = self._operator.task, self._time.passed
         if passed > self._freed_through:
@@ -153,7 +155,7 @@ class Index:
         return bool(self._latest <= self._time.passed)
 
     def add(self, origin: bytes, time: int) -> None:
-        """Notes that the current key has inputs of an origin, and sets their timer."""
+        """Notes that the current key has inputs of an origin, and sets the timer for those inputs."""
         if len(self._holders) >= self._purge_at:
             self._purge()
         self._note(origin, self._operator.held_key(), time)
@@ -179,7 +181,7 @@ class Index:
 
     def withdraw(self, withdrawal: Withdrawal) -> None:
         """Sets a timer for each key that has inputs of the origin. The timers carry out the withdrawal. Timers are used because
-        the state for all their keys is fetched in one request, and because checkpoints include them."""
+        the state for all the timers' keys is fetched in one request, and because checkpoints include timers."""
         self.load()
         origin, version = withdrawal.stamp[:2]
         for key, time in self._holders.get(origin, ()):
@@ -193,7 +195,8 @@ def is_input_timer(domain: Any, name: str) -> bool:
 
 
 class Inputs:
-    """Stores the provisional inputs of an operator separately until they are final. Its methods apply to the current key."""
+    """Stores the provisional inputs of an operator separately until those inputs are final. The methods apply to the current key.
+    """
 
     def __init__(self, operator: Any, declares: bool = True) -> None:
         """An operator that receives no provisional values declares this state only if an earlier version of the program declared
@@ -209,7 +212,9 @@ class Inputs:
             self._task.withdrawals.takers[operator.uid] = self._index.withdraw
 
     def admit(self, label: Label | None, time: int) -> Admission:
-        """Decides how to treat the current value, based on its label. The value is final once data time has reached `time`."""
+        """Decides how to treat the current value, based on the value's label. The value is final once data time has reached
+        `time`.
+        """
         if label is None:
             return FINAL
         stamp = label.stamp
@@ -324,14 +329,14 @@ class Inputs:
         self._map.put(kept.key(), _HEAD.pack(kept.version, kept.total) + data)
 
     def forget(self, inputs: Sequence[Input]) -> None:
-        """Removes inputs before they are final. Later withdrawals do not find them."""
+        """Removes inputs before they are final. Later withdrawals do not find those inputs."""
         for kept in inputs:
             self._map.remove(kept.key())
             self._index.count(kept.time, -len(kept.data) - ENTRY_BYTES)
             self._index.remove(kept.origin, kept.time)
 
     def take_withdrawn(self, name: str) -> list[Input]:
-        """If the given timer is a withdrawal timer, removes and returns the inputs that it withdraws."""
+        """If the given timer is a withdrawal timer, removes and returns the inputs that the timer withdraws."""
         if not (self.exist and name.startswith(DROP_TIMERS)):
             return []
         time, origin, version = name.removeprefix(DROP_TIMERS).split(":")

@@ -93,7 +93,7 @@ class QueryClient:
 
 class StateQuery:
     """Reads one state from the newest completed checkpoint, so a failure never invalidates an answer. Create a query with
-    `QueryClient.state`. Its methods raise StatusError if a node refuses the query, or if no node answers in time."""
+    `QueryClient.state`. The query's methods raise StatusError if a node refuses the query, or if no node answers in time."""
 
     def __init__(
         self, send: Callable[[pb.QueryRequest], pb.QueryResponse], job: str, operator: str, state: StateDescriptor, key_type: Any

@@ -22,7 +22,9 @@ _MICROSECOND = timedelta(microseconds=1)
 
 @dataclasses.dataclass(frozen=True)
 class Ranked(Generic[T]):
-    """A value with its rank in a window, counted from 1. `window.is_revision` says whether the ranking replaces another one."""
+    """A value with its rank in a window, counted from 1. `window.is_revision` says whether the ranking replaces an earlier
+    ranking.
+    """
 
     rank: int
     window: TimeWindow
@@ -31,7 +33,7 @@ class Ranked(Generic[T]):
 
 @dataclasses.dataclass(frozen=True)
 class SortOrder:
-    """A field by which `top` sorts values, with its direction. See `descending` and `ascending`."""
+    """Specifies a field by which `top` sorts values, and the sort direction. See `descending` and `ascending`."""
 
     field: Field
     direction: str
@@ -93,7 +95,7 @@ def _encoded(field: Any) -> bytes:
 
 
 def ranked(zone: tzinfo | None, value: T, fields: list[bytes]) -> Ranked[T]:
-    """Builds a result from a value and the fields that the nodes emit with it. `zone` is the time zone of the windows."""
+    """Builds a result from a value and the fields that the nodes emit with that value. `zone` is the time zone of the windows."""
     rank, start, end, revision = map(int, fields[:4])
     window = TimeWindow(start, end)
     if zone is not None:

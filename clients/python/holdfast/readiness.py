@@ -16,8 +16,8 @@ from typing import Any
 from .errors import ExecutionError
 
 STEADY = 10.0
-"""The seconds that a program must run its job before it counts as ready. Once a program is ready, a deployment stops the previous
-program, so the new one needs time to complete a checkpoint first."""
+"""The seconds that a program must run its job before the program counts as ready. Once a program is ready, a deployment stops the
+previous program, so the new program needs time to complete a checkpoint first."""
 HEALED = 120.0
 """The seconds for which a program is not ready after a failed attempt, unless a new attempt runs steadily. The value is longer
 than the longest usual pause before a restart."""

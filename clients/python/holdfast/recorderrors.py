@@ -22,7 +22,7 @@ CONNECTION = (
     "bootstrap.servers", "client.", "security.", "sasl.", "ssl.", "https.", "enable.ssl.", "enable.sasl.", "oauth", "socket.",
     "broker.",
 )
-"""The prefixes of the properties that a dead-letter producer inherits from its source."""
+"""The prefixes of the properties that a dead-letter producer inherits from the Kafka source."""
 
 
 class Policies:
@@ -107,7 +107,9 @@ def _of_chain(head: Node, sinks: dict[str, KafkaSink]) -> dict[str, Node]:
 
 
 def _of_operator(node: Node, begins_chain: bool, checkpoints: bool) -> list[Node]:
-    """Returns the sinks for an operator's own dead letters: one in its chain, and one wherever its key function runs."""
+    """Returns the sinks for an operator's own dead letters: one in the operator's chain, and one wherever the operator's key
+    function runs.
+    """
     sink, *_ = [sink_of(node.errors, source.source, checkpoints) for source in source_nodes(node)]  # type: ignore[arg-type]
     if node.sink is not None and begins_chain:
         raise JobProgramError(

@@ -44,8 +44,8 @@ def release() -> str:
 
 
 def program_release() -> str:
-    """Returns a hash of the source files of the main program, and of the modules that it has imported, excluding the standard
-    library and installed packages. The package that calls `execute` counts as the program's own, installed or not."""
+    """Returns a hash of the source files of the main program, and of the modules that the program has imported, excluding the
+    standard library and installed packages. The package that calls `execute` counts as the program's own, installed or not."""
     digest = hashlib.sha256()
     for name, source in (("__main__", _main()), *_modules()):
         digest.update(f"{name} {len(source)}\n".encode())

@@ -33,7 +33,7 @@ def without_repeats(records: list[Any], readings: Sequence[job.Reading], ends: d
 
 def repeats(readings: Sequence[job.Reading], topic: str, header: bytes) -> bool:
     """Reports whether a record is a replayed copy whose original the job reads itself, given the record's topic and the value of
-    its HEADER.
+    the record's HEADER.
     """
     try:
         origin, partition, offset, reading, to = header.decode().split()

@@ -86,7 +86,8 @@ def _is_integer(hint: Any) -> bool:
 
 
 def respelled(row: Any, type_: Any) -> bytes:
-    """Replaces `4.0` by `4` where the type has an integer, and `"90s"` or `"0:01:30"` by ISO 8601 where it has a timedelta."""
+    """Replaces `4.0` by `4` where the type has an integer, and `"90s"` or `"0:01:30"` by ISO 8601 where the type has a timedelta.
+    """
     return _print(_adapted(_parse(row), type_, _respelled))
 
 

@@ -1,5 +1,5 @@
-"""Writes values in the JSON representation of rows. It recognizes NumPy, pandas, pyarrow and pydantic types without importing
-those packages.
+"""Writes values in the JSON representation of rows. This module recognizes NumPy, pandas, pyarrow and pydantic types without
+importing those packages.
 """
 
 from __future__ import annotations

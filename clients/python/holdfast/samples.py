@@ -74,7 +74,7 @@ class Tap:
 
 
 class Samples:
-    """The samples of one attempt. The threads of its session call `peek`, and drain `pending`."""
+    """The samples of one attempt. The threads of the attempt's session call `peek`, and drain `pending`."""
 
     def __init__(self, timestamp: Callable[[], int | None]) -> None:
         self.timestamp = timestamp  # of the current value

@@ -51,8 +51,8 @@ class SavepointError(HoldfastError):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Entry:
-    """The value of a key, one element of its list, or one entry of its map. It unpacks into `key, value`, or for a map into
-    `key, map_key, value`."""
+    """The value of a key, one element of the key's list, or one entry of the key's map. An Entry unpacks into `key, value`, or
+    for a map into `key, map_key, value`."""
 
     key: Any
     value: Any
@@ -68,8 +68,8 @@ class Entry:
 
 
 def open(path: str, addresses: Iterable[str] = ()) -> Savepoint:
-    """Opens a savepoint or a checkpoint by its directory. It connects to `addresses`, or else to HOLDFAST_ADDRESS, or else to
-    this machine's current cluster. Raises SavepointError if there is no such savepoint."""
+    """Opens a savepoint or a checkpoint by its directory. This method connects to `addresses`, or else to HOLDFAST_ADDRESS, or
+    else to this machine's current cluster. Raises SavepointError if there is no such savepoint."""
     return Savepoint(_connect(addresses), _url(path))
 
 
@@ -178,8 +178,7 @@ class Savepoint(_Closing):
         }
 
     def _mode(self, operator: str, name: str) -> Any:
-        """Returns how an operator list is redistributed. A program selects the mode by the function with which it declares the
-        list.
+        """Returns how an operator list is redistributed. A program selects the mode by the function that declares the list.
         """
         for one in self.description.operators:
             for state in one.operator.operator_states:
@@ -209,7 +208,7 @@ class Savepoint(_Closing):
 def _broadcast(
     name: str, key_type: Any, type_: Any, type_version: int, migrate: Migrate = None, renamed: Mapping[str, str] | None = None
 ) -> tuple[job.OperatorStateDescriptor, Codec, Codec]:
-    """Returns the declaration of a broadcast map, and the codecs of its keys and values."""
+    """Returns the declaration of a broadcast map, and the codecs of the map's keys and values."""
     shown = f"operator state {name!r}"
     migrations, keys = Migrations(shown, type_, type_version, migrate, renamed), map_keys(shown, key_type)
     spec = job.OperatorStateDescriptor(name=name, mode=job.OPERATOR_STATE_MODE_BROADCAST, map_key_type=keys.name)
@@ -292,7 +291,7 @@ class Draft(_Closing):
     def write_operator_list(
         self, operator: str, name: str, type: Any, values: Iterable[Any], *, type_version: int = 0, union: bool = False
     ) -> None:
-        """Writes a list that is divided among the subtasks or, with `union`, given to each of them."""
+        """Writes a list that is divided among the subtasks or, with `union`, given to every subtask in full."""
         migrations = Migrations(f"operator state {name!r}", type, type_version)
         mode = job.OPERATOR_STATE_MODE_UNION if union else job.OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE
         spec = job.OperatorStateDescriptor(name=name, mode=mode)
@@ -360,8 +359,8 @@ class StateWriter:
         self._bytes = 0
 
     def put(self, key: Any, *value: Any) -> None:
-        """Sets the value of a key: `put(key, value)`. For a list it adds an element, and for a map it sets one entry: `put(key,
-        map_key, value)`."""
+        """Sets the value of a key: `put(key, value)`. For a list, `put` adds an element. For a map, `put` sets one entry:
+        `put(key, map_key, value)`."""
         if self._in_map is None:
             (only,) = value
             return self.put_entry(Entry(key, only))

@@ -94,7 +94,7 @@ class JsonSerializationSchema:
 
         orders.sink_to(sink, JsonSerializationSchema(key=lambda order: order.customer))
 
-    `key` returns the key of the record, as str or bytes; without it, records have no key. Times are written as in RFC 3339,
+    `key` returns the key of the record, as str or bytes; without `key`, records have no key. Times are written as in RFC 3339,
     decimals as strings, and bytes in base64. A value with NaN or an infinity fails, because JSON has no such numbers."""
 
     def __init__(self, key: Callable[[Any], str | bytes | None] | None = None) -> None:

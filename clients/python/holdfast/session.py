@@ -1,4 +1,5 @@
-"""Opens the streams of a slot, one after another (docs/protocol.md, 3 and 7). Nothing here runs user code or waits for it."""
+"""Opens the streams of a slot, one after another (docs/protocol.md, 3 and 7). Nothing here runs user code or waits for user code.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +62,7 @@ class Stream:
 
     def join(self, timeout: float) -> None:
         """Waits for the threads of a stream that has ended. Python stops daemon threads at exit wherever they are, and the
-        finalizer of the call would wait forever for a lock that one of them holds."""
+        finalizer of the call would wait forever for a lock that one of those threads holds."""
         until = time.monotonic() + timeout
         for thread in self._threads:
             thread.join(max(until - time.monotonic(), 0))
@@ -96,7 +97,7 @@ class Stream:
         self.channel.close()
 
     def _beat(self) -> None:
-        """Sends heartbeats, and ends the stream if they get no echo (3.3)."""
+        """Sends heartbeats, and ends the stream if the heartbeats are not echoed (3.3)."""
         while True:
             silent = self.heard + self.timeout - time.monotonic()
             if silent <= 0:
@@ -109,7 +110,7 @@ class Stream:
 
 
 class Link:
-    """An attempt's connection to its host: the stream and the token of its newest Assign or Resume."""
+    """An attempt's connection to its host: the stream and the token of the attempt's newest Assign or Resume."""
 
     def __init__(self, stream: Stream, token: int) -> None:
         self.stream, self.token = stream, token
@@ -129,8 +130,8 @@ class Leave(Exception):
 
 
 class Session:
-    """Opens and reads streams in its own thread. It passes events to the processing thread through the inbox, as (stream, kind,
-    message)."""
+    """Opens and reads streams in its own thread. The session passes events to the processing thread through the inbox, as
+    (stream, kind, message)."""
 
     def __init__(self, hello: pb.Hello, nodes: Nodes, sources: dict[str, Any], notify: Any, log: Any) -> None:
         self.hello, self.nodes, self.sources, self.notify, self.log = hello, nodes, sources, notify, log
@@ -157,7 +158,7 @@ class Session:
                 self.held = Held()
 
     def beat(self, stream: Stream) -> int:
-        """Sends a heartbeat, and returns its number."""
+        """Sends a heartbeat, and returns the heartbeat's number."""
         with self._beating:
             self._beats += 1
             beat = pb.Heartbeat(sequence=self._beats, source=self.progress(), in_hand=self.in_hand)
@@ -167,7 +168,7 @@ class Session:
             return self._beats
 
     def close(self) -> None:
-        """Tells the node that no more messages follow (8.3), and gives it a moment to receive the pending ones."""
+        """Tells the node that no more messages follow (8.3), and gives the node a moment to receive the pending messages."""
         self.closing.set()
         if self.stream is not None:
             self.stream.half_close()
@@ -228,7 +229,7 @@ class Session:
         self.closing.wait(max(wait, at_least, MIN_BACKOFF if rounds > 0 else 0.0))
 
     def _connect(self, address: str) -> None:
-        """Runs one stream until it ends. It returns normally if no further stream is needed."""
+        """Runs one stream until it ends. Returns normally if no further stream is needed."""
         hello = pb.Hello()
         hello.CopyFrom(self.hello)
         hello.accepts_moves = hello.accepts_divided = hello.accepts_time = True

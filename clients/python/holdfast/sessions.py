@@ -45,17 +45,19 @@ def _merge_parts(held: Parts, start: int, end: int) -> Merged:
 
 class Sessions(WindowOperator):
     """Windows that end when a key has received no value for the length of the gap. A session's timer is not moved when the
-    session grows. Instead, when the timer fires before the session's end, the operator sets a new one.
+    session grows. Instead, when the timer fires before the session's end, the operator sets a new timer.
 
     The stored parts are the sessions that the final values alone would form. A provisional input may bridge several parts, so
-    results are computed from the parts and the provisional inputs together. If a session changes after it has emitted a result, a
-    note of its former bounds stays in state until a new result replaces the old one."""
+    results are computed from the parts and the provisional inputs together. If a session changes after emitting a result, a note
+    of the session's former bounds stays in state until a new result replaces the old result."""
 
     _windows: SessionWindows
     _fields = SESSION
 
     def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
-        """Handles values that fall into their key's only session while that session is open. Passes other values to `take`."""
+        """Handles a value that falls into the only session of the value's key, if that session is open. Passes other values to
+        `take`.
+        """
         if self._inputs.exist:
             return take
         table, gap, clock = self._table, self._windows.gap, self._time
@@ -105,8 +107,9 @@ class Sessions(WindowOperator):
         return True
 
     def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
-        """Returns, for each key, the key's rows and the single session that they all fall into. A session consists of its former
-        start, its start, its end and its accumulator. The session is None if the rows may create or merge several sessions."""
+        """Returns, for each key, the key's rows and the single session that all those rows fall into. A session consists of its
+        former start, its start, its end and its accumulator. The session is None if the rows may create or merge several
+        sessions."""
         gap, reached, groups = self._windows.gap, self._time.reached, rows_by(entries)
         if not self._has_room(groups, min((span[1] - span[0]) // gap + 1, max(map(len, groups.values())))):
             return None
@@ -215,8 +218,8 @@ class Sessions(WindowOperator):
         return any(session[0] <= start < session[1] for start in held.changed)
 
     def _note(self, held: Parts, was: Session) -> None:
-        """Records that the result of the session `was` must be replaced. It also sets a timer, so that the result is replaced
-        before downstream operators treat it as final.
+        """Records that the result of the session `was` must be replaced. Also sets a timer, so that the result is replaced before
+        downstream operators treat it as final.
         """
         if was not in held.notes:
             held.notes += (was,)
@@ -248,7 +251,7 @@ class Sessions(WindowOperator):
 
     def _renew(self, held: Parts, session: Session, reached: int) -> None:
         """Schedules the next result of a session whose provisional inputs have changed. The session is marked as stale by a note
-        that holds its own bounds."""
+        that holds the session's own bounds."""
         if session[1] - 1 <= reached:
             self._note(held, session)
         elif self._plan.early:
@@ -304,8 +307,8 @@ class Sessions(WindowOperator):
         self._tidy(held, at)
 
     def _passed(self, held: Parts) -> None:
-        """Handles a data-time timer. An earlier result may be about to become final while the session that replaces it is still
-        open. That session then emits its result so far, so that no table is left without a row for it."""
+        """Handles a data-time timer. If an earlier result is about to become final while the session that replaces it is still
+        open, the open session emits its result so far. That way, no table is left without a row for the session."""
         reached, early = self._time.reached, bool(self._plan.early)
         expired = [note for note in held.notes if note[1] - 1 + self._lateness <= self._time.data_time]
         for session in self._sessions(held) if expired and self._results.stamps else ():

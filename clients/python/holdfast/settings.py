@@ -132,7 +132,7 @@ class Settings:
 
     def enable_object_reuse(self) -> Any:
         """Passes values from function to function without copying them. This is faster for dicts, lists and objects, and safe
-        only if no function changes a value that it has received or emitted. It overrides pipeline.object-reuse."""
+        only if no function changes a value that it has received or emitted. This setting overrides pipeline.object-reuse."""
         self.reuses_objects = True
         return self
 
@@ -191,29 +191,30 @@ class Settings:
 
     def on_record_error(self, errors: RecordErrors) -> None:
         """Sets what happens to a record on which a deserializer, a key selector, a function or a serializer fails: `fail()`,
-        `retry()`, `skip()` or `dead_letter(sink)`. It overrides execution.record-errors.action, and the `on_record_error` of a
-        stream or sink overrides this setting for that operator."""
+        `retry()`, `skip()` or `dead_letter(sink)`. This setting overrides execution.record-errors.action. The `on_record_error`
+        of a stream or sink overrides this setting for that operator."""
         self._errors = checked(errors)
 
     def enable_strict_time(self) -> Any:
         """Lets only records move event time, as in Flink: each window has one result, and a silent partition holds time back. By
-        default the clock closes windows too, and records that come afterwards revise their results (docs/time.md)."""
+        default the clock closes windows too, and records that come afterwards revise the results of those windows
+        (docs/time.md)."""
         self.strict_time = True
         return self
 
     def set_max_idle_lag(self, lag: Duration) -> Any:
         """Sets how long the state of closed windows is kept when one partition is silent while others deliver records. During
-        this time, records from the silent partition can still revise those windows. The default is 5 minutes. It has no effect in
-        strict time."""
+        this time, records from the silent partition can still revise those windows. The default is 5 minutes. This setting has no
+        effect in strict time."""
         self._max_idle_lag = milliseconds("the max idle lag", lag)
         return self
 
     def set_restore(
         self, path: str, *, allow_non_restored_state: bool = False, claim: bool = False, output_mode: str = ""
     ) -> None:
-        """Starts the job from a savepoint or a retained checkpoint, unless it is running already. With `claim`, the job owns the
-        snapshot's files. `output_mode` is TAKE_OVER or FORK, and decides what happens to output of exactly-once sinks that is not
-        published yet."""
+        """Starts the job from a savepoint or a retained checkpoint, unless the job is running already. With `claim`, the job owns
+        the snapshot's files. `output_mode` is TAKE_OVER or FORK, and decides what happens to output of exactly-once sinks that is
+        not published yet."""
         if output_mode not in ("", "TAKE_OVER", "FORK"):
             raise JobProgramError(f"output_mode must be TAKE_OVER or FORK, but is {output_mode!r}")
         self._restore = job.RestoreFrom(

@@ -44,7 +44,7 @@ def _restore() -> None:
 
 
 def _block() -> None:
-    """Blocks signals during a fork. A signal that reached the child before it had its own handlers would be lost."""
+    """Blocks signals during a fork. A signal that reached the child before the child had its own handlers would be lost."""
     _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, STOPPING) if _before else None
 
 

@@ -26,9 +26,9 @@ RECORD_BYTES = 48  # the maximum overhead of a record in a message
 
 @dataclasses.dataclass(slots=True)
 class ProducerRecord:
-    """One output record. By default it goes to the sink's topic, to the partition of its key, with the time of writing.
-    `timestamp` is in ms since 1970. A time before 1970, or more than 50 minutes ahead of the clock, is replaced by the current
-    time. A `key` or `value` of None is null."""
+    """One output record. By default, the record goes to the sink's topic, the key determines the partition, and the timestamp is
+    the time of writing. `timestamp` is in ms since 1970. A time before 1970, or more than 50 minutes ahead of the clock, is
+    replaced by the current time. A `key` or `value` of None is null."""
 
     value: bytes | str | None
     key: bytes | str | None = None
@@ -63,15 +63,15 @@ def timed(serializer: Callable[[Any], Any], time_: Callable[[], int | None]) -> 
 
 
 def writable(timestamp: int) -> int:
-    """Replaces a timestamp with the current time if a broker with default settings would reject it. An example of such a
-    timestamp is the end of a daily window with early results.
+    """Replaces a timestamp with the current time if a broker with default settings would reject the timestamp. An example of such
+    a timestamp is the end of a daily window with early results.
     """
     now = time.time_ns() // 1_000_000
     return timestamp if 0 <= timestamp <= now + MOST_AHEAD else now
 
 
 def complete(record: ProducerRecord) -> None:
-    """Normalizes the fields of a record, and rejects invalid ones while the input that caused them is still known."""
+    """Normalizes the fields of a record, and rejects invalid fields while the input that caused the record is still known."""
     record.partition = operator.index(record.partition)
     if record.timestamp is not None:
         if not isinstance(record.timestamp, (int, float)):
@@ -105,7 +105,7 @@ class Output:
     """Buffers the output between two flushes. In this base class, the output is safe as soon as `write` returns."""
 
     waits = False
-    """Whether a checkpoint waits until the output before its cut is safe."""
+    """Whether a checkpoint waits until the output before the checkpoint's cut is safe."""
     rows: list[Any]
     """The output since the last `take`, or one column of it."""
 
@@ -180,7 +180,8 @@ class Lines(Output):
 
 class BatchPace:
     """Limits the size of a batch for other subtasks (docs/protocol.md, 14.3). The limit starts small, doubles when receivers
-    acknowledge a full batch quickly, and halves when they are slow. That way, few records queue up before a slow function."""
+    acknowledge a full batch quickly, and halves when receivers are slow. That way, few records queue up before a slow
+    function."""
 
     LEAST, SOON, LATE = 512, 0.1, 0.5  # the smallest limit in bytes; seconds for a quick and for a slow answer
 
@@ -242,8 +243,7 @@ class Published:
         self.pace.answered(through)
 
     def emit(self, output: pb.SinkOutput, full: bool = False) -> None:
-        """Sends records. `full` says that the batch had no room for more. If the stream has ended, the attempt ends with it
-        (12.4).
+        """Sends records. `full` says that the batch had no room for more. If the stream has ended, the attempt ends too (12.4).
         """
         self.sent += 1
         self.pace.sent(self.sent, full)

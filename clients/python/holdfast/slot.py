@@ -62,7 +62,7 @@ class Slot:
         self._readiness, self._log_lines = config.readiness, config.log_lines
 
     def stop(self) -> None:
-        """Ends the slot after the current record. Any thread may call it."""
+        """Ends the slot after the current record. Any thread may call this method."""
         self.stopping = True
         self.inbox.put(None, "stop")
 
@@ -106,7 +106,7 @@ class Slot:
         return None if attempt is None else attempt.progress()
 
     def function_times(self) -> FunctionTimes | None:
-        """Returns the times of the current attempt. Any thread may call it."""
+        """Returns the times of the current attempt. Any thread may call this method."""
         attempt = self._attempt
         return None if attempt is None else attempt.task.function_times
 
@@ -121,7 +121,7 @@ class Slot:
             beat.source.metrics_truncated = attempt.task.metrics.truncated
 
     def _peek(self, stream: Stream, ask: pb.Peek) -> None:
-        """Opens the taps of an operator, and sends their samples without waiting for the next regular heartbeat (18.4)."""
+        """Opens the taps of an operator, and sends the samples without waiting for the next regular heartbeat (18.4)."""
         attempt, until = self._attempt, time.monotonic() + ask.wait_ms / 1000
         if attempt is not None:
             attempt.task.samples.peek(ask)
@@ -151,7 +151,7 @@ class Slot:
             self._refuse(stream, body)
 
     def announce(self, stream: Stream, record: pb.RecordPlace | None) -> int:
-        """Sends a heartbeat that says which record the attempt takes next, and returns its number."""
+        """Sends a heartbeat that says which record the attempt takes next, and returns the heartbeat's number."""
         self.session.in_hand = record
         return self.session.beat(stream)
 
@@ -167,8 +167,7 @@ class Slot:
         self.session.release(attempt)
 
     def _refuse(self, stream: Stream, resume: pb.Resume) -> None:
-        """Answers a resume that arrived after its attempt had ended. Otherwise the host would wait for an attempt that nobody
-        runs.
+        """Answers a resume for an attempt that has already ended. Otherwise the host would wait for an attempt that nobody runs.
         """
         self.session.release(resume.attempt)
         attempt, answer = self._failed
@@ -181,7 +180,7 @@ class Slot:
 
 
 def with_defaults(told: cluster.Limits) -> cluster.Limits:
-    """Returns the limits of a host, with defaults for those that it omits."""
+    """Returns the limits of a host, with defaults for the limits that the host omits."""
     limits = cluster.Limits()
     limits.CopyFrom(LIMITS)
     limits.MergeFrom(told)  # 0 is not merged

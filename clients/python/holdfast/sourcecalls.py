@@ -75,7 +75,9 @@ def _output(cells: list[bytes]) -> simple.Output:
 
 
 class Timestamps:
-    """Computes the timestamps from which the node derives watermarks. It leaves out records that fail: the chain reports them."""
+    """Computes the timestamps from which the node derives watermarks. Records that fail are left out, because the chain reports
+    those failures.
+    """
 
     def __init__(self, reading: Crossing, path: Sequence[Node]) -> None:
         """`path` leads from the operator that takes the records, through maps and filters, to the operator with the timestamp

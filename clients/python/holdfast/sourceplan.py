@@ -38,7 +38,7 @@ def _has_rows(source: Any) -> bool:
 
 def further_uid(source: Any) -> str:
     """Returns the default uid of a source that is not the first. The uid is not a sequence number, because sources would then
-    swap their positions if the program reordered them.
+    swap positions if the program reordered its sources.
     """
     return uid_for("source", next(iter(source.spec().topics), "")) if _has_rows(source) else "source"
 
@@ -78,8 +78,8 @@ def _reading(node: Node, dead_letters: bool) -> Crossing:
 
 
 def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
-    """Copies the program's settings for each source to the operator that takes its records. Rejects features that need a source
-    in this process.
+    """Copies the program's settings for each source to the operator that takes that source's records. Rejects features that need
+    a source in this process.
     """
     for node in nodes:
         if any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in node.inputs):

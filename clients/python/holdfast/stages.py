@@ -25,8 +25,8 @@ Each = Callable[[Any], Any]
 Columns = Callable[[list[Any], Sequence[int]], None]
 """Takes the values of a batch, and the indexes of the records that they came from."""
 Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
-"""Handles values together with their keys' state entries and their timestamps, and emits nothing. If it returns False, it has
-changed nothing.
+"""Handles values together with their keys' state entries and their timestamps, and emits nothing. A result of False means that
+nothing was changed.
 """
 
 PIECE = 512  # how many records' decoded values fit into the CPU cache
@@ -59,7 +59,7 @@ class Stage:
         self.grouped = self.task.copy.co_partitioned
         self.keyless = operator.keyed and selector is None
         self.call: Each = nothing
-        self.routed = False  # its values come from other subtasks, which computed their keys
+        self.routed = False  # its values come from other subtasks, which computed the keys
         self._told = False  # whether an inconsistent key function was reported
         self.whole = False  # it takes a KeyedBatch at a time
         self.simple = False  # it has one table, and currently one value per record
@@ -82,9 +82,9 @@ class Stage:
             self.behind.publishes()
 
     def reach(self, start: int, stop: int) -> int:
-        """Returns the record up to which this stage may run in one step while it catches up with other stages. A step cannot be
-        interrupted, so a stage that emits to the host takes one record at a time. Otherwise it could overflow the send window
-        (12.3)."""
+        """Returns the record up to which this stage may run in one step while catching up with other stages. A step cannot be
+        interrupted, so a stage that emits to the host takes one record at a time. Otherwise the stage could overflow the send
+        window (12.3)."""
         return start + 1 if self.puts_out else stop
 
     def clear(self) -> None:
@@ -155,15 +155,15 @@ class Stage:
                 )
 
     def leave_out(self, failed: Container[int]) -> None:
-        """Drops the values of records that have failed since they were collected. A record may fail on another of its values, or
-        in another stage.
+        """Drops the values of records that have failed since the values were collected. A record may fail on another of its
+        values, or in another stage.
         """
         kept = [record not in failed for record in self.records]
         self.values, self.keys = list(compress(self.values, kept)), list(compress(self.keys, kept))
         self.records = list(compress(self.records, kept))
 
     def look_up(self) -> Missing:
-        """Finds the entries of all keys, and returns those that the working copy lacks."""
+        """Finds the entries of all keys, and returns the keys that the working copy lacks."""
         missing: Missing = []
         self.entries = []
         distinct = set(self.keys) if self._missed and self.task.placement is None else None
@@ -249,7 +249,7 @@ class Stage:
         return None
 
     def _combined(self, first: int, end: int) -> bool:
-        """Offers all values to the operator at once, and reports whether it has handled them."""
+        """Offers all values to the operator at once, and reports whether the operator has handled them."""
         if self.combine is None or end - first < FEWEST_COMBINED:
             return False
         if self._without_combining:
@@ -263,8 +263,9 @@ class Stage:
         return False
 
     def run_undoable(self, start: int, stop: int, inbox: Any) -> int:
-        """Like `run`, but undoes a record on which a function fails, and continues with the others. It handles the common case of
-        one table and one value per record, where local variables can hold everything that a record may change."""
+        """Like `run`, but undoes a record on which a function fails, and continues with the other records. This method handles
+        the common case of one table and one value per record, where local variables can hold everything that a record may
+        change."""
         undo, records, call = self.task.undo, self.records, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
         if self._combined(first, end):

@@ -22,7 +22,7 @@ Place = tuple[int, int, int, int]
 
 
 class Stamp(NamedTuple):
-    """Marks a provisional result, and the values that stateless functions derive from it."""
+    """Marks a provisional result, and the values that stateless functions derive from that result."""
 
     origin: bytes
     version: int

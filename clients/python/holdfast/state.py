@@ -94,7 +94,7 @@ class ValueState(State, Generic[T]):
         return self._default if value is None else value
 
     def update(self, value: T | None) -> None:
-        """Sets the value; None removes it. Raises StateError for a value that the state's type cannot store."""
+        """Sets the value; None clears the state. Raises StateError for a value that the state's type cannot store."""
         if type(value) is not self._type and value is not None:
             value = self._hold(value)
         table = self._table
@@ -374,7 +374,7 @@ class MapState(State, Generic[K, V]):
     __contains__ = contains
 
     def put(self, key: K, value: V) -> None:
-        """Sets the value of a key; None removes it."""
+        """Sets the value of a key; None removes the entry."""
         try:
             entry = self._keys.encode(key)
         except Exception:
@@ -434,7 +434,9 @@ class MapState(State, Generic[K, V]):
         return [(key, value) for key in map(self._keys.decode, keys) if (value := self.get(key)) is not None]
 
     def _ordered(self) -> OrderedMap:
-        """Returns all entries, and keeps them sorted from now on, so that a range costs only as much as its entries."""
+        """Returns all entries, and keeps them sorted from now on, so that a range costs only as much as the entries in that
+        range.
+        """
         held = self._table.current.value
         if type(held) is not OrderedMap:
             if not (entries := self._held()):
@@ -459,8 +461,9 @@ class MapState(State, Generic[K, V]):
             self._grown(held, sum(map(len, keys)))
 
     def _remove_between(self, first: bytes, end: bytes) -> tuple[list[bytes], list[Any]]:
-        """Removes the entries in a range of encoded keys that includes its start and excludes its end, and returns their keys and
-        cells. If `_insert_run` has added an entry since the last flush, neither the entry nor its removal is sent to the node."""
+        """Removes the entries in a range of encoded keys that includes its start and excludes its end, and returns the keys and
+        cells of those entries. If `_insert_run` has added an entry since the last flush, neither the entry nor its removal is
+        sent to the node."""
         table, ordered = self._table, self._ordered()
         if not (keys := ordered.between(first, end)):
             return [], []

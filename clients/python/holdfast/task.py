@@ -132,8 +132,8 @@ class Task:
 
     def look_at_sizes(self, most: int) -> None:
         """Checks after each record whether a value of keyed state exceeds the given size, or stops checking if the size is 0. The
-        check is slow. It is used only after an attempt has found an oversized value during a flush, where the record that caused
-        it is unknown."""
+        check is slow. The check is used only after an attempt has found an oversized value during a flush, where the record that
+        produced the value is unknown."""
         self._most = most
         if self.tolerance is None:
             self._set_undo(Undo(list(self.outputs), self.totals.counts) if most else None)
@@ -162,7 +162,7 @@ class Task:
         return self._opened.setdefault(uid, (operator, function))
 
     def failed_records(self) -> int:
-        """Returns how many records the attempt has skipped. Any thread may call it."""
+        """Returns how many records the attempt has skipped. Any thread may call this method."""
         return self.tolerance.count if self.tolerance is not None else 0
 
     def collect(self, records: list[Any], done: int = 0, first: int = 0, run_ends: Sequence[int] = ()) -> Missing:
@@ -238,7 +238,7 @@ class Task:
         return self.tolerance is not None and any(stage.selector and not stage.operator.keys.known_type for stage in self.stages)
 
     def enter(self, body: pb.Input) -> list[Any]:
-        """Begins a batch from another subtask. Returns its records in their held form."""
+        """Begins a batch from another subtask. Returns the batch's records in their held form."""
         self._origin = head = self.heads[body.edge_id]
         self.origins.enter(body.batch)
         self.routed = body.batch
@@ -293,7 +293,9 @@ class Task:
         return label is not None and label.revision
 
     def timestamp(self) -> int | None:
-        """Returns the current timestamp: that of the record or timer, or the one that a function has given its output."""
+        """Returns the current timestamp. This is the timestamp of the record or timer, or the timestamp that a function has given
+        to its output.
+        """
         if self.at is not None:
             return self.at
         index = self.in_hand()
@@ -309,8 +311,8 @@ class Task:
         return time, () if index is None or self._origin is not None else self.batch[index].headers() or ()
 
     def shown(self, index: int) -> Any:
-        """Describes a record of the batch for messages. For a record from another subtask, it shows the emitted value and its
-        position in the source.
+        """Describes a record of the batch for messages. For a record from another subtask, the description shows the emitted
+        value and the source position.
         """
         record, head = self.batch[index], self._origin
         if head is None:
@@ -352,7 +354,7 @@ class Task:
     ) -> tuple[list[Any], list[Any], Sequence[int]]:
         """Calls a side-effect-free function with each value and the matching item of `more`. Returns the results with their
         values and records, omitting the records on which the function fails. `keep` receives each result before the next call.
-        `changes` means that the function may modify its value, so the function gets a copy if it may be called again."""
+        `changes` means that the function may modify its value, so a function that may be called again gets a copy."""
         if self.retries:
             call, keep = self.units.retried(partial(_afresh, call, keep, changes and not self.reuses_objects), operator), None
         results: list[Any] = []
@@ -426,7 +428,7 @@ class Task:
             stage.complete()
 
     def run(self, start: int, stop: int, inbox: Any) -> int:
-        """Runs the second step. The first stage decides where a cut is made, and the other stages catch up with it."""
+        """Runs the second step. The first stage decides where a cut is made, and the other stages catch up with the first."""
         if self.undo is not None and not all(stage.certain for stage in self.stages):
             stop = self._run_undoable(start, stop, inbox)
         elif self.stages:
@@ -445,8 +447,8 @@ class Task:
         return stop
 
     def _take_withdrawals(self, start: int, stop: int) -> None:
-        """Handles the withdrawals among the records from `start` to `stop`. A withdrawal does not affect newer versions, so it
-        may be handled after later records. But it must be handled before the next cut or watermark.
+        """Handles the withdrawals among the records from `start` to `stop`. A withdrawal does not affect newer versions, and so
+        may be handled after later records. But each withdrawal must be handled before the next cut or watermark.
         """
         for withdrawal in filter(None, map(self.origins.withdrawal, range(start, stop))):
             self._origin.withdraw(withdrawal)  # type: ignore[union-attr]
@@ -547,7 +549,9 @@ class Task:
                     closing.callback(function.close)
 
     def waiting(self, call: Callable[..., Any], single: bool) -> Callable[..., Any]:
-        """Wraps a coroutine function as a function that waits for its result, or for all values that it yields."""
+        """Wraps a coroutine function as a function that waits for the coroutine's result, or for all values that the coroutine
+        yields.
+        """
         return lambda *args: self.wait_for(call(*args) if single else collected(call(*args)))
 
     def wait_for(self, coroutine: Any) -> Any:

@@ -156,16 +156,16 @@ class _Letters:
 class StreamTest:
     """Runs a part of a program in a test, without a cluster.
 
-    `build` gets one stream for each of its parameters, and returns the stream or streams to inspect. Its body is the code of the
-    program. Values are sent as they are, instead of being deserialized from records.
+    `build` gets one stream for each of its parameters, and returns the stream or streams to inspect. The body of `build` is the
+    code of the program. Values are sent as they are, instead of being deserialized from records.
 
-    `clock` is the time at which the test begins, in ms since 1970 or as a datetime. Values get the clock's time unless `send`
-    gives them one. `configure` gets the environment, for settings such as `env.on_record_error(skip())` and
+    `clock` is the time at which the test begins, in ms since 1970 or as a datetime. Values get the clock's time unless `send` is
+    given a time. `configure` gets the environment, for settings such as `env.on_record_error(skip())` and
     `env.enable_strict_time()`.
 
-    Values do not advance the watermark. On a cluster, the watermark follows them a few ms later. So if a value is more out of
-    order than its strategy allows, timing decides whether it is late. The log names the first such value. Call `watermark` to
-    test either outcome."""
+    Values do not advance the watermark. On a cluster, the watermark follows the values a few ms later. So if a value is more out
+    of order than the watermark strategy allows, timing decides whether the value is late. The log names the first such value.
+    Call `watermark` to test either outcome."""
 
     def __init__(
         self, build: Callable[..., Any], clock: int | datetime = 0,
@@ -237,8 +237,9 @@ class StreamTest:
     # What happens
 
     def send(self, *values: Any, at: int | datetime | None = None, to: str = "") -> None:
-        """Sends values to the stream, or to the function's parameter named `to`. `at` is their time, in ms since 1970 or as a
-        datetime, and defaults to the test's clock. The values of one call form a batch, which revises a window at most once."""
+        """Sends values to the stream, or to the function's parameter named `to`. `at` is the values' timestamp, in ms since 1970
+        or as a datetime, and defaults to the test's clock. The values of one call form a batch, which revises a window at most
+        once."""
         if to and to not in self._heads or not to and len(self._heads) > 1:
             raise JobProgramError(f"the streams of this test are {', '.join(self._heads)}: name one with to=")
         time, to = self.now if at is None else millis(at), to or self._sources[0].uid
@@ -307,8 +308,8 @@ class StreamTest:
     # Inspecting the results
 
     def output(self, stream: int = 0, times: bool = False) -> list[Any]:
-        """Returns the values emitted since the last call. If the function returned several streams, pass the index of one. With
-        `times`, each value is paired with its time. Timers of the same moment fire in a node's order, shorter keys first.
+        """Returns the values emitted since the last call. If the function returned several streams, pass the index of a stream.
+        With `times`, each value is paired with its time. Timers of the same moment fire in a node's order, shorter keys first.
 
         The tables of joins count as read when the test first looks at output or state, or moves time. At that point, the values
         sent earlier are joined with the newest rows."""
@@ -356,8 +357,9 @@ class StreamTest:
         return rows
 
     def totals(self, uid: str) -> dict[str, int]:
-        """Returns an operator's totals since the test began, as `holdfast describe` counts them: records_in, records_out, late,
-        late_emitted, skipped, dead_lettered and revised. The uid of a source is the name of its parameter."""
+        """Returns an operator's totals since the test began, as `holdfast describe` shows them: records_in, records_out, late,
+        late_emitted, skipped, dead_lettered and revised. The uid of a source is the name of the corresponding parameter of
+        `build`."""
         found = self._totals(uid)
         return {name: sum(getattr(totals, name) for totals in found) for name in COUNTS}
 

@@ -1,4 +1,4 @@
-"""A Kafka topic that connects two parts of a job. internal/engine/DESIGN.md, "Through a topic", describes its records."""
+"""A Kafka topic that connects two parts of a job. internal/engine/DESIGN.md, "Through a topic", describes the topic's records."""
 
 from __future__ import annotations
 
@@ -56,8 +56,8 @@ class ThroughSink:
 
 
 class Lineage:
-    """Tracks the jobs whose records belong to this job: the job itself, and the jobs whose snapshots it descends from. An
-    ancestor's records count only up to the cut of its snapshot.
+    """Tracks the jobs whose records belong to this job: this job itself, and its ancestors, which are the jobs whose snapshots it
+    descends from. An ancestor's records count only up to the cut of that ancestor's snapshot.
     """
 
     def __init__(self, job_id: str = "") -> None:
@@ -94,7 +94,9 @@ class Lineage:
 
 
 class Passing:
-    """Converts each value into a record. It is registered as one of the task's functions, so it is notified of each cut."""
+    """Converts each value into a record. This object is registered as one of the task's functions in order to be notified of each
+    cut.
+    """
 
     def __init__(self, task: Task, stage: Stage, given: Input, codec: Crossing) -> None:
         self._task, self._stage, self._selector, self._codec = task, stage, given.selector, codec
@@ -190,7 +192,7 @@ class Arriving:
 
 
 class Ends:
-    """Finds out which parts of a job have ended, so that the parts that read their topics can end too."""
+    """Detects when the part of a job that writes a topic has ended, so that the parts that read the topic can end too."""
 
     def __init__(self, nodes: Iterable[Node]) -> None:
         self._sources = {node.uid: node.source for node in nodes if isinstance(node.source, TopicSource)}

@@ -42,10 +42,10 @@ class KafkaTopic:
     EXACTLY_ONCE KafkaSink.
 
     The topic must exist, unless it is `managed`. The job creates a managed topic with the given number of `partitions`, or with
-    four for each subtask that reads it. Records stay for `retention_ms` after they have been read. A savepoint can be that old,
-    and a copy of the job can lag that far, without missing records. The cluster deletes the topic with the job's state, unless
-    the job is AT_LEAST_ONCE or one of its savepoints may need the topic. If the topic existed before the job, neither the topic
-    nor its records are ever deleted."""
+    four for each subtask that reads the topic. Records stay for `retention_ms` after they have been read. A savepoint can be that
+    old, and a copy of the job can lag that far, without missing records. The cluster deletes the topic with the job's state,
+    unless the job is AT_LEAST_ONCE or one of the job's savepoints may need the topic. If the topic existed before the job,
+    neither the topic nor its records are ever deleted."""
 
     def __init__(
         self, name: str, properties: Mapping[str, Any], publisher_properties: Mapping[str, Any] | None = None, *,
@@ -120,7 +120,7 @@ class TopicClient(Client):
         self._check_config(topic.name)
 
     def _create(self, topic: KafkaTopic, partitions: int) -> bool:
-        """Creates the topic; returns False if it exists."""
+        """Creates the topic; returns False if the topic already exists."""
         config = {"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "delete"}
         try:
             self.results(self._admin.create_topics([NewTopic(topic.name, partitions, -1, config=config)]))

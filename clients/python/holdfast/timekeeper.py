@@ -23,14 +23,14 @@ from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, W
 
 PAGE = 4096  # how many timers are fetched at a time, with the state of their keys
 SWEPT = 256  # how many timers are dequeued together; after an event, the rest are put back
-MERGED = 16  # sort instead of using the heap, unless sorted timers outnumber it by this factor
+MERGED = 16  # sort instead of using the heap, unless sorted timers outnumber the heap's by this factor
 TRIM_FROM = 10_000  # with more remembered changes than this, those that the node has stored are dropped
 LONGEST_NAME = 200  # characters
 MOST_AT_END = 1000  # after the final watermark, a key may set at most this many event timers
 NEVER = END_OF_TIME + 1
 SCALAR = {"int64": "int", "float64": "float", "bool": "bool"}  # maps the nodes' key type names to the names that timers use
 Item = Any
-"""Identifies a timer: its key or, in a co-partitioned subtask, its key and its key group."""
+"""Identifies a timer by its key or, in a co-partitioned subtask, by its key and key group."""
 
 
 class Due(NamedTuple):
@@ -51,9 +51,9 @@ class Due(NamedTuple):
 Ask = Callable[[Table, "int | None", bytes], Due]
 """Requests a state's timers up to the given time, starting after the given timer. A time of None means the node's clock."""
 Sweep = Callable[[int, list[Entry]], "tuple[int, dict[int, list[Any]]]"]
-"""Handles the event timers for one timestamp, given the entries of their keys in order. It stops after a timer if the attempt has
-an event. Returns the number of timers handled, which may be 0, and the keys that need another timer, grouped by that timer's
-time."""
+"""Handles the event timers for one timestamp, given the entries of the timers' keys in order. The handler stops after a timer if
+the attempt has an event. Returns the number of timers handled, which may be 0, and the keys that need another timer, grouped by
+that timer's time."""
 
 
 class Group(NamedTuple):
@@ -136,7 +136,7 @@ class Timers:
         self._schedule([entry.key for entry in new], timestamp)
 
     def knows_all(self, timestamp: int) -> bool:
-        """Reports whether the node has returned all its timers for a timestamp that `due` has reached."""
+        """Reports whether the node has returned all timers for a timestamp that `due` has reached."""
         return self._limit is None or self._limit > behind(timestamp)
 
     def _entries(self, items: list[bytes]) -> list[Entry]:
@@ -370,7 +370,7 @@ class OperatorTime:
             ))
 
     def set_release_timer(self, timestamp: int, name: str) -> None:
-        """Sets the internal timer that releases waiting records. The function never sees it."""
+        """Sets the internal timer that releases waiting records. The function never sees this timer."""
         self.timers[EVENT_TIME].set(self._item(timestamp, name), timestamp)
         if not self._task.strict:
             self._task.time.overdue()
@@ -403,8 +403,8 @@ class OperatorTime:
         return self._key_type
 
     def _may_set_at_end(self) -> bool:
-        """Counts a timer that is set after the final watermark, and reports whether the key may still set it. The number is
-        limited because such timers fire immediately, and so could set new ones forever.
+        """Counts a timer that is set after the final watermark, and reports whether the key may still set the timer. The number
+        is limited because such timers fire immediately, and so could set new timers forever.
         """
         if self.watermark() < END_OF_TIME:  # records still wait
             return True
@@ -479,7 +479,7 @@ class Timekeeper:
         self._in_turn = 0  # timers that have fired since the last pause
 
     def add(self, operator: Any) -> None:
-        """Adds an operator with timers. The operators downstream of it must be added first."""
+        """Adds an operator with timers. The operators downstream of that operator must be added first."""
         if operator not in self._operators:
             self._operators.insert(0, operator)
 
@@ -668,7 +668,9 @@ class Timekeeper:
         return ((timestamp, "", keys[done - 1]), items[done - 1]) if done else None
 
     def _sweep_keys(self, operator: Any, timers: Timers, timestamp: int, keys: Sequence[Any]) -> int:
-        """Lets the operator handle the timers of some keys, and sets their next timers. Returns the number of timers handled."""
+        """Lets the operator handle the timers of some keys, and sets the next timers of those keys. Returns the number of timers
+        handled.
+        """
         (table,) = operator.tables
         if not all(entries := table.find(keys)):
             self._fetch(operator, set(keys))

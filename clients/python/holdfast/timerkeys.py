@@ -45,8 +45,8 @@ def read_timer(data: bytes) -> tuple[int, bytes, str, str]:
 
 
 def ahead_of(timestamp: int) -> bytes:
-    """Returns a byte string that sorts before all timers with the given timestamp, and after all earlier timers. It is shorter
-    than any encoded timer.
+    """Returns a byte string that sorts before all timers with the given timestamp, and after all earlier timers. The string is
+    shorter than any encoded timer.
     """
     return _TIME.pack(MAGIC, timestamp + SIGN)
 
@@ -82,7 +82,7 @@ def type_name(type_: type | None) -> str:
 
 
 def type_of(name: str) -> type:
-    """Returns the type with this name. Raises StateError if the program does not have it any more."""
+    """Returns the type with this name. Raises StateError if the program does not have that type any more."""
     if scalar := next((type_ for type_ in SCALARS if type_.__name__ == (name or "str")), None):
         return scalar
     module, _, path = name.partition(":")

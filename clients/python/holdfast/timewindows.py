@@ -73,8 +73,8 @@ UNCHANGING.add(TimeWindow)
 
 class LocalClock:
     """Slices of time that follow the local clock of a time zone. A slice begins when that clock first shows a multiple of the
-    slice's size, so days have 23, 24 or 25 hours. If the UTC offset changes by whole slices, the slices continue as if it had not
-    changed, so the hour that occurs twice has two sets of slices."""
+    slice's size, so days have 23, 24 or 25 hours. If the UTC offset changes by whole slices, the slices continue as if the offset
+    had not changed, so the hour that occurs twice has two sets of slices."""
 
     def __init__(self, size: int, offset: int, zone: tzinfo) -> None:
         self._size, self._offset, self._zone = size, offset, zone
@@ -163,8 +163,8 @@ def _ahead(local: datetime) -> int:
 
 class TimeWindows:
     """Windows of a fixed size that start every `slide` ms. Time is cut into slices, each of which is wholly inside or outside any
-    window. A record is thus added once, however many windows it belongs to. With `months`, the windows follow the calendar, and
-    their size and slide are only bounds."""
+    window. A record is thus added once, however many windows contain the record. With `months`, the windows follow the calendar,
+    and the size and slide are only bounds."""
 
     def __init__(
         self, size: int, slide: int, offset: int = 0, zone: tzinfo | None = None, event_time: bool = True, months: int = 0
@@ -297,8 +297,8 @@ class TumblingEventTimeWindows:
 
     @staticmethod
     def of(size: Duration, offset: Duration = 0, time_zone: str | tzinfo | None = None) -> TimeWindows:
-        """Returns windows that start at multiples of the size since 1970, plus the offset. They follow UTC, or the clock of a
-        given time zone, in which a day may have 23, 24 or 25 hours."""
+        """Returns windows that start at multiples of the size since 1970, plus the offset. The windows follow UTC, or the clock
+        of a given time zone, in which a day may have 23, 24 or 25 hours."""
         return _windows(size, size, offset, time_zone, True)
 
 

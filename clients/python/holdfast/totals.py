@@ -50,7 +50,7 @@ class Tally:
 
 
 class Totals:
-    """The totals of a chain since its attempt began. They are exact between two records; any thread may read them."""
+    """The totals of a chain since the attempt began. The totals are exact between two records, and any thread may read them."""
 
     def __init__(self) -> None:
         self.counts: list[int] = []
@@ -83,7 +83,7 @@ class Totals:
 
     def ahead(self, slot: int, records: Sequence[int]) -> None:
         """Registers the values that a batch's first step has produced, by record. The values are counted once the second step has
-        processed their records.
+        processed the records that they came from.
         """
         self._ahead.append((slot, records))
 

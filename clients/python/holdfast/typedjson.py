@@ -112,8 +112,8 @@ class TypedJson:
 
     def _note_shape(self, shape: tuple[type, ...], text: bytes) -> None:
         """Records the field types of a value that has round-tripped. If each field is a number, a string, a date, a datetime or
-        None as declared, and all fields were written, later values with the same types need no comparison. Their datetimes must
-        be naive or in UTC."""
+        None as declared, and all fields were written, later values with the same types need no comparison. Any datetimes in those
+        values must be naive or in UTC."""
         known: Any = self._bare
         declared = all(
             kind is NoneType or kind in known.simple.get(name, ()) or known.hints.get(name) in TIME_HINTS.get(kind, ())
@@ -182,8 +182,8 @@ class TypedJson:
         return raw
 
     def _shape_any(self, args: tuple[Any, ...], raw: Any) -> Any:
-        """Converts a value to the first union member that fits it exactly, or else to the first member that it can be converted
-        to.
+        """Converts a value to the first union member that fits the value exactly, or else to the first member that the value can
+        be converted to.
         """
         if type(raw) in (int, float) and type(raw) in args:
             return raw  # it could become a Decimal, too
@@ -266,7 +266,8 @@ class TypedJson:
         return one is other or one is not None and other is not None and self._alike(one(), other())
 
     def _lost(self, made: Any, value: Any) -> str:
-        """Describes where a value and its decoded copy differ. The result is empty if they differ as a whole."""
+        """Describes where a value and its decoded copy differ. The result is empty if the difference is not confined to one part.
+        """
         known, pairs = self._known.get(type(value)), []
         if type(made) is not type(value):
             return ""

@@ -1,4 +1,4 @@
-"""Inspects a declared type: which of the program's own classes it contains, and whether state can store them all."""
+"""Inspects a declared type: which of the program's own classes the type contains, and whether state can store them all."""
 
 from __future__ import annotations
 
@@ -56,7 +56,8 @@ def same(value: Any) -> Any:
 
 
 def simple_types(hint: Any) -> set[type]:
-    """Returns the scalar types (number, string or null) that a type allows. The result is empty if it allows anything else."""
+    """Returns the scalar types (number, string or null) that a type allows. The result is empty if the type allows anything else.
+    """
     kind, args = parts(hint)
     found = [simple_types(arg) for arg in args] if kind in UNIONS else []
     return {kind} & ATOMS if not found else set().union(*found) if all(found) else set()
@@ -148,7 +149,7 @@ class Known:
         return {old.get(name, name): value for name, value in found.items()} if old else found
 
     def make(self, found: dict[str, Any]) -> Any:
-        """Creates an instance with exactly the stored fields, whatever its constructor would do to them."""
+        """Creates an instance with exactly the stored fields, regardless of how the constructor would change those fields."""
         found, content = self.renamed(found), {}
         for name, default in self.fields.items():
             if name in found:

@@ -1,5 +1,5 @@
 """Operators that have state but no explicit uid. If several functions have the same name, their order in the program decides
-which state each one gets."""
+which state each function gets."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def numbered(nodes: Iterable[Any], spec: job.JobSpec) -> list[str]:
 
 def judge(uids: list[str], found: job.JobDescription | None) -> None:
     """Rejects uids that depend on the order of operators, if the job is new. A job that already has state under such uids only
-    gets a warning, because it needs the same uids to keep that state.
+    gets a warning, because the job needs the same uids to keep that state.
     """
     written = ", ".join(f'uid="{uid}"' for uid in uids)
     why = "several operators with state have no explicit uid, so only their order in the program identifies their state"

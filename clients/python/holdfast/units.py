@@ -1,6 +1,6 @@
 """Runs the units of a chain, which can fail separately, and retries them if the policy says so.
 
-A unit is a record, a user timer, one result of a window, or one pair of a join, each with everything that it causes in the chain.
+A unit is a record, a user timer, one result of a window, or one pair of a join, together with all resulting work in the chain.
 Units nest. `Task` runs records; this module runs the other units."""
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Keeps records from overtaking the event timers of their key (rule 15.12 of docs/protocol.md).
+"""Keeps a record from overtaking the event timers of the same key (rule 15.12 of docs/protocol.md).
 
 Records can be far ahead of the watermark. A function that got such a record at once could move or delete a timer that was due
 before the record."""
@@ -19,12 +19,12 @@ from .timers import END_OF_TIME, PENDING
 from .totals import moment
 
 WAITING = "waiting-for-timers"
-"""The map that holds the event timers of a key and the records that wait for them. Its entries are, in big endian:
+"""The map that holds the event timers of a key and the records that wait for those timers. The map's entries are, in big endian:
 
     timer:  0 | time with its sign bit flipped | name               -> nothing
     record: 1 | time with its sign bit flipped | number of arrival  -> flags | value"""
 RELEASE = "$release"
-"""The name of the event timer at PENDING that passes waiting records to the function once no timer blocks them."""
+"""The name of the event timer at PENDING that passes waiting records to the function once no timer blocks those records."""
 TIMERS, RECORDS = b"\0", b"\1"
 SECOND_ARGUMENT, IS_REVISION = 1, 2  # the flags of a record
 SIGN = 1 << 63
@@ -53,8 +53,8 @@ def _is_far_ahead(time: int) -> bool:
 
 
 class Waiting:
-    """Tracks the event timers of a user's function, and stores the records that wait for them. Its methods apply to the current
-    key."""
+    """Tracks the event timers of a user's function, and stores the records that wait for those timers. The methods apply to the
+    current key."""
 
     def __init__(self, operator: Any, entries: Any) -> None:
         self._operator, self._task, self._time = operator, operator.task, operator.time
@@ -169,7 +169,9 @@ class Waiting:
         return bool(min(entries * self._largest, self._used + entries * ENTRY_BYTES) <= most)
 
     def _next(self) -> tuple[bytes | None, bool]:
-        """Returns the key of the first record if it may be released, and whether it is released only for lack of room."""
+        """Returns the key of the first record, if that record may be released. Also returns whether the record is released only
+        for lack of room.
+        """
         held = self._entries._ordered()
         record = held.first(RECORDS)
         if record is None:
@@ -184,7 +186,7 @@ class Waiting:
             self._time.set_release_timer(PENDING, RELEASE)
 
     def release(self) -> None:
-        """Passes the function those records that are no longer blocked by a timer. Each record is a separate unit."""
+        """Passes to the function the records that are no longer blocked by a timer. Each record is a separate unit."""
         operator, task = self._operator, self._task
         held_key = operator.held_key()
         try:

@@ -72,8 +72,8 @@ class WatermarkStrategy:
         return dataclasses.replace(self, quiet=quiet)
 
     def with_watermark_alignment(self, group: str, max_drift: timedelta) -> WatermarkStrategy:
-        """Keeps the sources of a group in step: a subtask stops reading while its watermark is more than `max_drift` ahead of
-        the slowest. Subtasks that are idle, or whose time has not moved for 10 seconds, are not waited for."""
+        """Keeps the sources of a group in step: a subtask stops reading while its watermark is more than `max_drift` ahead of the
+        slowest subtask. Subtasks that are idle, or whose time has not moved for 10 seconds, are not waited for."""
         if not isinstance(group, str) or not group:
             raise JobProgramError(f"an alignment group needs a name, not {group!r}")
         return dataclasses.replace(self, alignment=(group, max_drift))
@@ -115,7 +115,7 @@ def tell_time(
 
 
 class Assigning:
-    """Gives the records of a source the timestamps that the program assigns to their values."""
+    """Gives each source record the timestamp that the program assigns to the record's value."""
 
     def __init__(self, task: Any, uid: str, assigner: Any, head: Callable[[list[Any], Sequence[int]], None]) -> None:
         assign = getattr(assigner, "extract_timestamp", assigner)

@@ -38,7 +38,7 @@ class Window:
         )
 
     def push(self, kind: str, body: Any, size: int, completed: Iterable[Changes] = ()) -> None:
-        """Gives a frame the next seq and sends it. It is kept until it is acknowledged."""
+        """Gives a frame the next seq and sends the frame. The frame is kept until it is acknowledged."""
         self.seq += 1
         body.seq = self.seq
         frame = Frame(self.seq, pb.OperatorMessage(**{kind: body}), size, list(completed))

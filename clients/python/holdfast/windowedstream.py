@@ -49,9 +49,9 @@ def operator_of(plan: Plan) -> WindowOperator:
 class WindowedStream(Generic[S]):
     """A stream whose values are grouped into windows. Each result gets the last millisecond of its window as its timestamp.
 
-    `window_function` is called with each result of an aggregate function. It is either a ProcessWindowFunction, or a function of
-    the key, the window and the value that returns one value or yields any number. Without `window_function`, the results are
-    emitted as they are."""
+    `window_function` is called with each result of an aggregate function. The argument is either a ProcessWindowFunction, or a
+    function of the key, the window and the value that returns one value or yields any number. Without `window_function`, the
+    results are emitted as they are."""
 
     def __init__(
         self, process: Callable[[WindowOperator, str], S], windows: Any, keyed: bool, type: Any = None,
@@ -95,7 +95,7 @@ class WindowedStream(Generic[S]):
         self, process_window_function: ProcessWindowFunction | ProcessAllWindowFunction, type: Any = None, uid: str = ""
     ) -> S:
         """Calls a function with all values of a window, ordered by time. Until then the cluster stores every value. `type` is the
-        type of the values, as for a state; it defaults to the type given to `returns`."""
+        type of the values, as for a state; the default is the type given to `returns`."""
         return self.aggregate(ToList(type or self._type), process_window_function, None, uid)
 
     def apply(self, window_function: Callable[..., Any], type: Any = None, uid: str = "") -> S:
@@ -124,8 +124,8 @@ class WindowedStream(Generic[S]):
             totals.window_all(hours).top(3, descending("sold"), ascending("product"))
 
         Values that are equal in all fields are sorted by their encoding. If a ranking changes, all its earlier rows are
-        withdrawn. The nodes run this operator. They store `n` values for a window, as pickles unless `returns` has declared their
-        type."""
+        withdrawn. The nodes run this operator. The nodes store `n` values for a window, as pickles unless `returns` has declared
+        the values' type."""
         if not order or not all(isinstance(one, SortOrder) for one in order):
             raise JobProgramError(f'top needs at least one field to sort by, such as descending("price"), but got {order!r}')
         properties = {"n": str(n), "order": ",".join(one.direction for one in order)}
@@ -168,8 +168,9 @@ def windowed(
         words.key_by(str).process(per_minute)
 
     The function returns one value, or yields any number. The other arguments are those of WindowedStream. Open windows find their
-    aggregates by name, so a new version of the program may reorder, add and remove them. An added aggregate covers only later
-    values. So in an open window that gets no further value, an added Count is 0, and an added Sum, Min, Max or Average is None.
+    aggregates by name, so a new version of the program may reorder, add and remove aggregates. An added aggregate covers only
+    later values. So in an open window that gets no further value, an added Count is 0, and an added Sum, Min, Max or Average is
+    None.
     """
 
     def decorate(function: Callable[..., Any]) -> WindowOperator:

@@ -11,7 +11,7 @@ from .functions import Function, is_async
 from .timewindows import TimeWindow
 
 Emit = Callable[[Any, TimeWindow, Any], Iterable[Any]]
-"""Computes the results of a window from its key, the window, and its value."""
+"""Computes the results of a window from the key, the window, and the window's value."""
 
 
 class WindowContext:
@@ -21,7 +21,7 @@ class WindowContext:
         self._time, self._window = time, TimeWindow(0, 0)
 
     def window(self) -> TimeWindow:
-        """The window, with its start and its end in ms since 1970. It also tells whether the result is a revision."""
+        """The window, with its start and its end in ms since 1970. The object also tells whether the result is a revision."""
         return self._window
 
     def current_processing_time(self) -> int:
@@ -32,8 +32,8 @@ class WindowContext:
 
 
 class ProcessWindowFunction(Function):
-    """Gets all values of one window and key, or their aggregate. It yields any number of values, or returns an iterable or
-    None."""
+    """Gets all values of one window and key, or their aggregate. The function yields any number of values, or returns an iterable
+    or None."""
 
     Context = WindowContext
 
@@ -64,7 +64,7 @@ def check_function(function: Any, keyed: bool) -> None:
 
 
 def in_zone(emit: Emit, windows: Any) -> Emit:
-    """Wraps a function so that the windows passed to it carry their time zone."""
+    """Wraps a function so that each window passed to the function carries a time zone."""
     zone = getattr(windows, "zone", None)
 
     def zoned(key: Any, window: TimeWindow, value: Any) -> Iterable[Any]:

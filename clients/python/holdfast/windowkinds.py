@@ -39,7 +39,8 @@ def rows_by(column: Iterable[Any]) -> dict[Any, list[int]]:
 class SlicedWindows(WindowOperator):
     """Tumbling and sliding windows. A value is added to one slice, and a window's result combines its slices.
 
-    A new slice sets a timer for the end of its first window. Each such timer sets the timer for the end of the next window."""
+    A new slice sets a timer for the end of the first window that contains the slice. Each such timer sets the timer for the end
+    of the next window."""
 
     _windows: TimeWindows
     _fields = SLICE
@@ -50,7 +51,7 @@ class SlicedWindows(WindowOperator):
         self._next_end, self._ending_at = lru_cache(REMEMBERED)(self._windows.next_end), lru_cache(REMEMBERED)(self._window_to)
 
     def _window_to(self, last: int) -> TimeWindow | None:
-        """Returns the window whose last ms is the given time, if there is one."""
+        """Returns the window whose last millisecond is `last`, if there is one."""
         start = self._windows.ending_at(last + 1)
         return None if start is None else TimeWindow(start, last + 1)
 
@@ -204,7 +205,7 @@ class SlicedWindows(WindowOperator):
                 self._wake_early(f"{EARLY}:{start}")
 
     def _fold(self, kept: Input) -> None:
-        """Adds a final input to its slice. It sets no timer, because the slice has had its timers since the input arrived."""
+        """Adds a final input to its slice. No timer is set, because the slice has had its timers since the input arrived."""
         held, slice_ = self._state.to_change(), self._windows.slice_of(kept.time)
         held[slice_] = part = self._included(kept, held.get(slice_))
         self._keep(held, part)

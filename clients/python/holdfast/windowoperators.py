@@ -30,7 +30,7 @@ EARLY, REVISE = "early", "revise:"
 """The name of the timers for early results, and the prefix of the timers for pending revisions. EARLY is followed by a colon and
 the start of the window if only the window's provisional inputs have changed."""
 MOST_KEPT = 1024  # a key with more closed parts than this asks the node to advance data time
-INPUTS_PER_SECOND = 20_000  # per this many provisional inputs of a key, its early results come a second further apart
+INPUTS_PER_SECOND = 20_000  # with this many provisional inputs, a key's early results are a second or more apart
 FARTHEST = 1 << 62  # the distance from 1970, in ms, beyond which a part cannot be stored
 SMALL = (int, float)  # accumulators that never grow
 NUMBER_BYTES = 24  # the maximum size of a number in JSON
@@ -77,9 +77,9 @@ FIRST = Occasion()
 class WindowOperator(Builtin):
     """The base of window operators. The state of a key consists of parts, which are slices, sessions or blocks.
 
-    A window *fires* when the watermark reaches its last ms. It is *closed* when the watermark has also passed its allowed
-    lateness. It is *given up*, and its content is dropped, when the horizon has also passed its allowed lateness. A record that
-    arrives between closing and giving up revises the window's result.
+    A window *fires* when the watermark reaches the window's last millisecond. The window is *closed* when the watermark has also
+    passed the allowed lateness. The window is *given up*, and its content is dropped, when the horizon has passed the allowed
+    lateness too. A record that arrives between closing and giving up revises the window's result.
 
     Provisional inputs are added to a part only once they are final. Results are computed from the parts and those inputs."""
 
@@ -213,8 +213,8 @@ class WindowOperator(Builtin):
         return changes is not None
 
     def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
-        """Computes the changes that values cause, for `_apply`, without making them. Returns None if the values must be handled
-        one by one.
+        """Computes the changes that values cause, for `_apply`, without applying those changes. Returns None if the values must
+        be handled one by one.
         """
         return None
 
@@ -241,7 +241,7 @@ class WindowOperator(Builtin):
         return self._time.reached if self._event else self._time.processing_time() - 1
 
     def _given_up(self, last: int, reached: int) -> bool:
-        """Reports whether the window with the given last ms accepts no more values."""
+        """Reports whether the window whose last millisecond is `last` accepts no more values."""
         horizon = reached
         if self._revises and (data_time := self._time.data_time) <= reached and data_time < END_OF_TIME:
             horizon = data_time - self._grace
@@ -287,7 +287,7 @@ class WindowOperator(Builtin):
 
     def _wake_early(self, name: str) -> None:
         """Sets the timer for the next early results. Each result reads all provisional inputs of the key, so the interval is
-        lengthened for a key with many inputs. It grows by doubling, which keeps the number of distinct timers small.
+        lengthened for a key with many inputs. The interval grows by doubling, which keeps the number of distinct timers small.
         """
         now, every = self._time.processing_time(), self._plan.early
         while self._inputs.exist and every < self._inputs.count() // INPUTS_PER_SECOND * 1000:
@@ -354,7 +354,7 @@ class WindowOperator(Builtin):
         return self._added(self._value_aside(kept), kept.time, held)
 
     def _settle_inputs(self, timestamp: int, domain: Any, name: str) -> None:
-        """Removes the inputs that a timer withdraws, or folds in those that are final by now."""
+        """Removes the inputs that a timer withdraws, or folds in the inputs that are final by now."""
         if withdrawn := self._inputs.take_withdrawn(name):
             return self._inputs_changed(withdrawn[0].time, True)
         by_data = domain is DATA_TIME and timestamp != PENDING  # content that data time has passed may be dropped now
@@ -387,7 +387,7 @@ class WindowOperator(Builtin):
     def _fold(self, kept: Input) -> None:
         """Adds a provisional input to the accumulators permanently. This changes no result."""
 
-    # Results. Each method gets the accumulators of the window's parts, and the range of positions of its values.
+    # Results. Each method gets the accumulators of the window's parts, and the range of positions of the window's values.
 
     def _result(self, window: TimeWindow, parts: list[Any], start: int, end: int) -> None:
         self._run(self._operator, self._describe, self._compute, window, parts, start, end)

@@ -1,5 +1,5 @@
-"""The stored windows of a key. One value holds all open windows. Their values are also stored individually if a function needs to
-see them. All clients use this format (docs/protocol.md, 16)."""
+"""The stored windows of a key. One value holds all open windows. The values in those windows are also stored individually if a
+function needs to see each value. All clients use this format (docs/protocol.md, 16)."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Parts(dict[int, Any]):
     changed: frozenset[int] = frozenset()
     """The parts that have changed since the last early results, and the closed sessions whose revision is pending."""
     notes: tuple[tuple[int, int], ...] = ()
-    """The sessions whose emitted results will be replaced by the next result of the session that contains them."""
+    """The sessions whose emitted results are outdated. The next result of the enclosing session will replace those results."""
 
     def copy(self) -> Parts:
         made = Parts(self)
@@ -178,7 +178,9 @@ class Values:
             return None
 
     def append(self, time: int, value: Any, flag: int = 0) -> int:
-        """Adds a value after the others with the same time, and returns its number. `flag` is 0 or SIGN, and is added to it."""
+        """Adds a value after the others with the same time, and returns the value's number. `flag` is 0 or SIGN, and is added to
+        that number.
+        """
         number = self._next_number(time) + flag
         if value is not None or not self._typed:
             self._map._insert_run([_place(time, number)], [self.hold(value)])
@@ -200,7 +202,7 @@ class Values:
         return number % SIGN + 1
 
     def add(self, time: int, number: int, value: Any) -> None:
-        """Adds a value. `number` distinguishes it from others with the same time."""
+        """Adds a value. `number` distinguishes the value from other values with the same time."""
         if self._typed:
             self._map.put(_place(time, number), value)
         else:
@@ -261,7 +263,7 @@ class Values:
         return [None] * count if key is None else self._decoded(repeat(ordered[key], count))
 
     def between(self, start: int, end: int, by_number: bool = False, aside: Sequence[tuple[int, Any]] = ()) -> list[Any]:
-        """Returns the values in a half-open range of time, without their times and numbers. They are ordered by time or by
+        """Returns the values in a half-open range of time, without their times and numbers. The values are ordered by time or by
         number. `aside` holds further values with their times.
         """
         if not (by_number or aside):
@@ -300,7 +302,7 @@ class Values:
 
 
 def _wrapped(call: Callable[..., Any], value: Any, *before: Any) -> Any:
-    """Passes a value without a declared type, wrapped in a list, to a method of its state."""
+    """Wraps a value without a declared type in a list, and passes the list to a method of the state."""
     if hasattr(value, "_fields"):
         raise StateError(f"a {type(value).__name__} would be read back from state as a tuple; {_hint(value)}")
     try:

@@ -34,8 +34,8 @@ Columns = tuple[bytes, list[int], bytes]
 
 
 class Entry(msgspec.Struct, eq=False, gc=False):
-    """The working copy's data for one key. It holds the value in its held form, or None if the key is absent, and the generation
-    of its newest change. For a list or a map, it also holds the changes, as (replaced, parts).
+    """The working copy's data for one key. An entry holds the value in its held form (None if the key is absent), and the
+    generation of the newest change. For a list or a map, the entry also holds the changes, as (replaced, parts).
 
     The garbage collector neither counts nor visits entries, so a value must not refer to its entry or to its table."""
 
@@ -46,7 +46,7 @@ class Entry(msgspec.Struct, eq=False, gc=False):
 
 
 class DividedEntry(Entry, gc=True):
-    """The entry of a large list or map. Its pages refer back to it, so the garbage collector has to track it."""
+    """The entry of a large list or map. The pages refer back to the entry, so the garbage collector has to track the entry."""
 
 
 class NoEntry:
@@ -228,7 +228,7 @@ class Table:
                 dirty.append(entry)
 
     def change(self, entry: Entry, replaced: Any = None) -> Any:
-        """Marks a list or a map as changed, and returns its pending changes in this generation for the caller to add to. If
+        """Marks a list or a map as changed, and returns this generation's pending changes, which the caller can add to. If
         `replaced` is given, those parts replace the whole value.
         """
         begun = entry.generation == self.generation
@@ -243,7 +243,8 @@ class Table:
 
     def find(self, keys: Sequence[Any]) -> Sequence[Any]:
         """Returns the entries of keys, with None for missing ones. The lookups are limited by memory latency, so all hashes are
-        computed first, and strings cache them. The lookup loop is then so short that the CPU looks up several keys at a time."""
+        computed first, and each string caches its hash. The lookup loop is then so short that the CPU looks up several keys at a
+        time."""
         if self.keys.known_type is not int:
             deque(map(hash, keys), 0)
         return list(map(self.entries.get, keys))
@@ -266,7 +267,7 @@ class Table:
         return self.found[1]
 
     def load(self, keys: list[Any], held: list[Any], size: int, divided: bool = False) -> None:
-        """Fills the entries that are still missing (5.3). `divided` says that some of them are read entry by entry."""
+        """Fills the entries that are still missing (5.3). `divided` says that some of the values are read entry by entry."""
         entries = self.entries
         for key, value in zip(keys, held):
             if key in entries:
@@ -312,12 +313,12 @@ class Table:
 
 
 Missing = list[tuple[Table, Iterable[Any]]]
-"""Pairs of a table and the keys that are missing from it."""
+"""Pairs of a table and the keys that are missing from that table."""
 
 
 class Changes:
-    """The changes of one state and key group that are being flushed. `pack` encodes them as columns before anything changes
-    again.
+    """The changes of one state and key group that are being flushed. `pack` encodes the changes as columns before anything
+    changes again.
     """
 
     def __init__(self, table: Table, group: int | None, entries: list[Entry], generation: int) -> None:
@@ -469,7 +470,7 @@ class WorkingCopy:
         self._last_ms = 0
 
     def now(self) -> int:
-        """Returns the host's clock as far as it is known, in ms since 1970 (5.10). It never goes back."""
+        """Returns the host's clock as far as it is known, in ms since 1970 (5.10). The result never goes back."""
         self._last_ms = max(self._last_ms, self.host_ms())
         return self._last_ms
 
@@ -478,8 +479,8 @@ class WorkingCopy:
         return _monotonic_ms() + self._clock
 
     def arrival(self) -> int:
-        """Returns an arrival number for a value. It is higher than the numbers of all earlier values, even those from earlier
-        attempts, because its upper bits hold the clock.
+        """Returns an arrival number for a value. The number is higher than the numbers of all earlier values, even those from
+        earlier attempts, because the number's upper bits hold the clock.
         """
         self.arrivals = max(self.arrivals + 1, self.now() << 20)
         return self.arrivals
@@ -510,7 +511,7 @@ class WorkingCopy:
         return taken
 
     def _by_group(self, items: list[Any], key_of: Callable[[Any], Any]) -> list[tuple[int | None, list[Any]]]:
-        """Groups keys by key group. Co-partitioned keys are pairs of their key group and the key (4.5)."""
+        """Groups keys by key group. Co-partitioned keys are (key group, key) pairs (4.5)."""
         if not self.co_partitioned:
             return [(None, items)]
         groups: dict[int | None, list[Any]] = {}

@@ -13,7 +13,7 @@ import type { Windows } from "./windows.js"
 const MOST_ACCUMULATORS = 100
 /**
  * The size above which a window stores its values instead of an accumulator. The node rewrites a key's accumulators with each
- * batch, so large ones cost more than values.
+ * batch, so large accumulators cost more than values.
  */
 const ACCUMULATOR_BYTES = 256 << 10
 const FAILED = Symbol("a value could not be added")

@@ -36,8 +36,8 @@ function checkRange(options: Record<string, number>, least: number, most = LONGE
 type Attempts<T, R> = (read: () => T, control: AbortController) => Promise<R>
 
 /**
- * Wraps a function with the timeout and retries. Each attempt decodes its value again, since an earlier attempt may have modified
- * it.
+ * Wraps a function with the timeout and retries. Each attempt decodes the value again, since an earlier attempt may have modified
+ * the value.
  */
 function limited<T, R>(f: AsyncFunction<T, R>, options: AsyncOptions): Attempts<T, R> {
   const { timeout = 60_000, retries = 0, backoff = 100, retryIf = () => true } = options
@@ -65,7 +65,10 @@ function limited<T, R>(f: AsyncFunction<T, R>, options: AsyncOptions): Attempts<
   }
 }
 
-/** Returns the result for each record of a call. The first failure aborts the other calls, and makes its record the current one. */
+/**
+ * Returns the result for each record of a call. The first failure aborts the other calls, and the record that failed becomes the
+ * current record.
+ */
 async function callAll<T, R>(at: Instance, codec: Codec<T>, call: Attempts<T, R>, capacity: number): Promise<R[]> {
   const [results, running, { count }] = [[] as R[], new Set<AbortController>(), at.records]
   let next = 0
@@ -113,8 +116,8 @@ export function asyncStep<T, R>(edges: Edge[], codec: Codec<T>, f: AsyncFunction
 
 /**
  * Caches the results of `load` for the `size` most recently used keys (10,000 by default). Each result expires `ttl` ms after it
- * was requested. Concurrent calls for a key share one request, and each gets a copy of the result. A request is forgotten if it
- * fails, or if the signal of a waiting caller aborts. The cache belongs to the process, and is not state.
+ * was requested. Concurrent calls for a key share one request, and each call gets a copy of the result. A request is forgotten if
+ * it fails, or if the signal of a waiting caller aborts. The cache belongs to the process, and is not state.
  */
 export function cached<K extends string | number | bigint | boolean, V>(
   load: (key: K) => PromiseLike<V>,

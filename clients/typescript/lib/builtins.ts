@@ -14,7 +14,7 @@ export interface BuiltInCall<T, R> {
 /** A field to sort by. `null` and `undefined` come last in either direction. */
 export type SortField = number | bigint | string | boolean | Date | null | undefined
 
-/** A field by which `top` sorts values, with its direction. See {@link descending} and {@link ascending}. */
+/** Specifies a field by which `top` sorts values, and the sort direction. See {@link descending} and {@link ascending}. */
 export interface SortOrder<T> {
   readonly direction: "asc" | "desc"
   readonly field: (value: T) => SortField
@@ -32,7 +32,7 @@ export type Ranked<T> = {
   start: number
   end: number
   value: T
-  /** Set if the ranking replaces an earlier one of its window. */
+  /** Set if the ranking replaces an earlier ranking of the same window. */
   revision?: true
 }
 

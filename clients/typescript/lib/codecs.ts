@@ -80,7 +80,7 @@ const isPlain = (value: unknown): value is object =>
   typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value))
 const isScalar = (value: unknown) => value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)
 
-/** Adds the field's name to an error caused by its content. */
+/** Adds the field's name to an error caused by the field's content. */
 export function inField<R>(name: string, content: unknown, f: (value: unknown) => R): R {
   try {
     return f(content)

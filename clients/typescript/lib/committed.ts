@@ -8,7 +8,7 @@ import type { Work } from "./instance.js"
 /** A batch of output whose checkpoint has completed. A redelivered batch has the same id and values. */
 export interface Committed<T> {
   values: T[]
-  /** Unique among all batches. Use it as an idempotency key. */
+  /** Unique among all batches. Use the id as an idempotency key. */
   id: string
   /** An idempotency key for each value. */
   valueIds: string[]
@@ -18,7 +18,7 @@ export interface Committed<T> {
   position: number
   /** Aborts when the node stops waiting for the function. The node will then send the batch again. */
   signal: AbortSignal
-  /** Reports a value that the target will never accept. The job's policy for failed records applies to it. */
+  /** Reports a value that the target will never accept. The job's policy for failed records applies to that value. */
   reject(index: number, reason: string): void
 }
 

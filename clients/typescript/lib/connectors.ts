@@ -1,4 +1,5 @@
-// The generic source and sink for the nodes' connectors. The typed options for files and PostgreSQL are built on them.
+// The generic source and sink for the nodes' connectors. The typed options for files and PostgreSQL are built on this source and
+// sink.
 import type { Change, Changed } from "./changes.js"
 import { type Properties, propertiesOf } from "./formats.js"
 import type { ConnectorSink } from "./generated/simple.js"
@@ -25,7 +26,7 @@ type ColumnOf<T> = string & ([T] extends [Change<unknown>] ? keyof Changed<T> : 
 export interface UpsertOptions<T> {
   /** The columns that identify a row, as a unique index does. With a key the sink upserts, and without one it inserts. */
   key?: ColumnOf<T> | ColumnOf<T>[]
-  /** Selects the values that delete the row with their key. */
+  /** Reports whether a value is a delete. For such a value, the row with the same key is deleted. */
   deletes?(value: T): boolean
   /** Whether each value is a {@link Change}. It is true by default for a sink with a key and the unmapped values of `debezium()`. */
   changelog?: boolean

@@ -38,7 +38,10 @@ export function copy<T>(value: T): T {
   }
 }
 
-/** `seen` maps originals to the copies made so far. Without it, the value is assumed to be a tree, which is much cheaper. */
+/**
+ * `seen` maps originals to the copies made so far. Without `seen`, the value is assumed to be a tree, which makes copying much
+ * cheaper.
+ */
 function part(value: unknown, depth: number, seen?: Map<object, unknown>): unknown {
   if (typeof value !== "object" || value === null) return value
   if (seen?.has(value)) return seen.get(value)

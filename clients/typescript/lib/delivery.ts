@@ -36,7 +36,7 @@ export class Deliveries {
     for (const stream of this.#streams.values()) stream.cancel()
   }
 
-  /** Sends the reply to a batch, unless its stream has ended. */
+  /** Sends the reply to a batch, unless the batch's stream has ended. */
   answer(delivery: number, message: Uint8Array): void {
     this.#streams.get(delivery)?.write(message)
   }

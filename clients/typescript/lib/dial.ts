@@ -29,7 +29,7 @@ function openSocket(address: string, access: Access): { socket: net.Socket; secu
 
 /**
  * Connects to a node. The result's `token` function returns the token for a call, but never for a connection on which others
- * could read it.
+ * could read the token.
  */
 export function dial(address: string, access: Access) {
   const { socket, secure, token } = openSocket(address, access)

@@ -12,13 +12,13 @@ export interface FileSourceOptions<T> extends OperatorOptions {
   path: Path | Path[]
   format: SourceFormat<T>
   /**
-   * How often to look for new files, in ms or as a string such as `"10 s"`. Without it, the source ends after reading all files.
+   * How often to look for new files, in ms or as a string such as `"10 s"`. By default, the source ends after reading all files.
    */
   watch?: number | string
   properties?: Properties
 }
 
-/** Returns the absolute URL of a path. The nodes expect it unescaped. */
+/** Returns the absolute URL of a path. The nodes expect the URL unescaped. */
 function location(path: Path): string {
   if (path instanceof URL) return location(path.protocol === "file:" ? fileURLToPath(path) : decodeURIComponent(path.href))
   if (!path) refuse(path, "a path")

@@ -1,4 +1,5 @@
-// A format is a set of properties, which the nodes validate, and the type of its rows. docs/formats.md describes them.
+// A format consists of a set of properties and a row type. The nodes validate the properties. docs/formats.md describes the
+// formats.
 import { type Change, changeCodec } from "./changes.js"
 import { duration, refuse, string } from "./codecs.js"
 import type { Codec } from "./columns.js"

@@ -24,7 +24,7 @@ export class Vertex {
   fold?: Vertex
   /** The node-side step whose output this step decodes. This step's first function is named after that step's uid. */
   decodes?: Vertex
-  /** The names of the functions that have joined the step after its first one. */
+  /** The names of the functions that have joined the step after the step's first function. */
   readonly joined: string[] = []
 
   /**
@@ -79,7 +79,10 @@ export class Tap<T> {
     return pending
   }
 
-  /** Passes a value to several consumers. This is separate from `put`, where its closure would cost an allocation per value. */
+  /**
+   * Passes a value to several consumers. This method is separate from `put`, where the closure would cost an allocation per
+   * value.
+   */
   #fanOut(value: T, at: Instance): Pending {
     return each(this.#consumers as Next<T>[], (consumer) => consumer(value, at))
   }
@@ -158,7 +161,7 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
   return { steps, works }
 }
 
-/** Reserves a name, adding a numeric suffix if it is taken, and returns it. */
+/** Reserves a name and returns it. If the name is taken, a numeric suffix is added. */
 function claim(name: string, taken: Set<string>): string {
   let free = name
   for (let n = 2; taken.has(free); n++) free = `${name}-${n}`

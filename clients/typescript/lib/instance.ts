@@ -36,8 +36,8 @@ export interface Timer {
 }
 
 /**
- * Tells a function where it runs, and describes the current record or timer. It is valid until the function returns, or its
- * promise settles.
+ * Tells a function where it runs, and describes the current record or timer. The context is valid until the function returns, or
+ * until the function's promise settles.
  */
 export interface Context<K = undefined> {
   readonly key: K
@@ -86,7 +86,7 @@ export interface Work {
   /** The step's and the job's policies for failed records. */
   policy?: RecordErrorAction
   jobPolicy?: RecordErrorAction
-  /** The uid of the step, and the names of its functions. */
+  /** The uid of the step, and the names of the step's functions. */
   uid?: string
   functions?: string[]
 }
@@ -115,7 +115,7 @@ export class Instance implements Context<unknown> {
   emitted: [SideOutput<unknown>, unknown][] = []
   /** The values that a sink has collected from this call. */
   taken: unknown[] = []
-  /** A reference to the current record's value as it was read, until an output uses it. */
+  /** A reference to the current record's value as it was read, until an output uses the reference. */
   given: string | undefined
   /** The earliest event-time timer that this call has set, by key index. */
   readonly #firstTimers = new Map<number, bigint>()

@@ -71,7 +71,8 @@ export class Sink {
 }
 
 /**
- * Defines the function for an operator that another program's job declares with `elsewhere`. With `key`, its context has the key.
+ * Defines the function for an operator that another program's job declares with `elsewhere`. With `key`, the function's context
+ * has the key.
  */
 export function operator<In, Out, D extends Declarations, K = undefined>(
   { uid, takes, gives, key }: { uid: string; takes: Codec<In>; gives: Codec<Out>; key?: Codec<K> },

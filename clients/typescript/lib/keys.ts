@@ -5,7 +5,8 @@ import { warnOnce } from "./copies.js"
 const MOST_SHAPES = 1024
 
 /**
- * Creates the encoder for a stream's keys. Keys are compared by their bytes, so it warns about objects whose field order varies.
+ * Creates the encoder for a stream's keys. Keys are compared by their bytes, so the encoder warns about objects whose field order
+ * varies.
  */
 export function keyEncoder<K>(type: Codec<K>): (key: K) => Encoded {
   const orders = new Map<string, string>()

@@ -20,8 +20,8 @@ export interface Histogram {
 }
 
 /**
- * Creates the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in `holdfast metrics`, and
- * start from zero in each attempt. Asking for a name again returns the same metric.
+ * Creates the metrics of a function. The metrics appear on the nodes' Prometheus endpoint, in the console and in `holdfast
+ * metrics`, and start from zero in each attempt. Asking for a name again returns the same metric.
  *
  * A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Additional metrics cause a warning and are not
  * reported.

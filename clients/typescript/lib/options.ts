@@ -1,4 +1,5 @@
-// The options of operators and of sinks. They refer to each other, because an operator can send its failed records to a sink.
+// The options of operators and of sinks. The two kinds of options refer to each other, because an operator can send its failed
+// records to a sink.
 import type { Properties, SinkFormat } from "./formats.js"
 import type { UntypedRow } from "./rows.js"
 
@@ -33,7 +34,7 @@ export interface RetryOptions {
  */
 export type RecordErrorAction = "fail" | "skip" | { retry: RetryOptions } | KafkaSinkOptions | FileSinkOptions<UntypedRow>
 
-/** How the nodes reach Kafka. The program itself does not connect to it. */
+/** How the nodes reach Kafka. The program itself does not connect to Kafka. */
 export interface KafkaOptions extends OperatorOptions {
   bootstrapServers: string
   /** Kafka properties from docs/kafka.md, such as `security.protocol`. */

@@ -1,8 +1,8 @@
 import type { RecordErrorAction, RetryOptions } from "./options.js"
 
 /**
- * Undoes the record's effects, waits, and retries it. Use it to outlast the outage of a database or a service. The record is
- * never skipped.
+ * Undoes the record's effects, waits, and retries the record. Use this policy to outlast the outage of a database or a service.
+ * The record is never skipped.
  */
 export const retry = (options: RetryOptions = {}): RecordErrorAction => ({ retry: options })
 

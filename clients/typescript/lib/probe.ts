@@ -15,7 +15,10 @@ const [TEXT_LENGTH, LINE_LENGTH, MAX_LINES] = [1025, 4097, 100]
 /** Memory that two threads share: the index of the running function, and the ms spent in each function so far. */
 export type Times = { running: Int32Array; busyMs: BigUint64Array }
 
-/** Samples the times of instances until they are closed. It runs in the connection's thread, which user code cannot block. */
+/**
+ * Samples the times of instances until the instances are closed. The sampler runs in the connection's thread, which user code
+ * cannot block.
+ */
 export function startSampler(): (times: Times) => void {
   const all = new Set<Times>()
   let last = Math.round(performance.now())
@@ -40,7 +43,7 @@ export class Probe {
   peeks: Map<string, number> | undefined
   samples: Sample[] = []
 
-  /** A peek at the step's `uid` refers to its first function. */
+  /** A peek at the step's `uid` refers to the step's first function. */
   constructor(
     private readonly names: string[] = [],
     private readonly uid = "",

@@ -32,7 +32,7 @@ export interface ProcessOptions<K, D, R> extends OperatorOptions {
   close?(states: States<D>, context: Context): unknown
 }
 
-/** One input of a function: the codecs of its values and keys, and what is called for it. */
+/** One input of a function: the codecs of the input's values and keys, and the function that is called for that input. */
 export type Argument = { codec: Codec<unknown>; key?: Codec<unknown>; f: ProcessFunction<never, never, never, unknown> }
 
 /** Creates the step for a process function. */

@@ -17,8 +17,8 @@ export interface QueryEntry<K, V> {
 }
 
 /**
- * Reads one state from the latest completed checkpoint, so a failure never invalidates a result. Its methods reject with a {@link
- * HoldfastError} if a node refuses the query, or if no node responds in time.
+ * Reads one state from the latest completed checkpoint, so a failure never invalidates a result. The query's methods reject with
+ * a {@link HoldfastError} if a node refuses the query, or if no node responds in time.
  */
 export interface StateQuery<K, V> {
   get(key: K): Promise<QueryEntry<K, V>>
@@ -70,7 +70,7 @@ export class QueryClient {
     return Object.assign(this.#query(request, keyType, readMap), { entry })
   }
 
-  /** Closes the connections once their queries are answered. Until then they keep the process alive. */
+  /** Closes the connections once their queries are answered. Until then the connections keep the process alive. */
   close(): void {
     this.#nodes.close()
   }

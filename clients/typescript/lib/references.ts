@@ -19,7 +19,7 @@ export const hasReferences = (codec: Codec<unknown>): boolean => jsonCodecs.has(
 const VALUE_BYTES = 256 << 10
 /**
  * The maximum total size of the values that are stored for one round. Further values are encoded and sent, so that the node's
- * memory limits apply to them.
+ * memory limits apply to those values.
  */
 const ROUND_BYTES = 32 << 20
 const [PART_BYTES, DEPTH] = [32, 32]
@@ -41,7 +41,7 @@ export class References {
     this.#bytes = 0
   }
 
-  /** Keeps a copy of a value and returns a reference to it, or undefined if the value must be encoded. */
+  /** Keeps a copy of a value and returns a reference to the copy, or undefined if the value must be encoded. */
   keep(value: unknown): string | undefined {
     if (this.#bytes > ROUND_BYTES) return undefined
     const kept = this.#copy(value)

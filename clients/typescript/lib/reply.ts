@@ -1,7 +1,7 @@
 import { column, type Encoded, mostBytes } from "./columns.js"
 import { Answer, type Operation, type TimerOperation } from "./generated/simple.js"
 
-/** A record that a function emits. If it has no value, it keeps the value of the record that caused it. */
+/** A record that a function emits. If the record has no value, the value of the input record is used. */
 export interface Row {
   cause: number
   value?: Encoded | null

@@ -103,9 +103,9 @@ export function fieldOf<T>(codec: Codec<T>): FieldType<T> {
 export const sqlType = <C extends Codec<unknown>>(sql: string, of: C) =>
   ({ ...fieldOf(of), sql }) as C extends FieldType<unknown> ? C : FieldType<Infer<C>>
 
-/** An exact number as text, such as `"12.50"`. A Parquet sink needs its precision: see {@link sqlType}. */
+/** An exact number as text, such as `"12.50"`. A Parquet sink needs the number's precision: see {@link sqlType}. */
 export const decimal: FieldType<string> = fieldType("DECIMAL", (value) => matching(value, NUMBER, "a decimal number"))
-/** An instant. A Date truncates it to milliseconds; `sqlType("TIMESTAMP_LTZ(6)", string)` keeps the remaining digits. */
+/** An instant. A Date truncates the instant to milliseconds; `sqlType("TIMESTAMP_LTZ(6)", string)` keeps the remaining digits. */
 export const timestamp: FieldType<Date> = fieldType("TIMESTAMP_LTZ(3)", toDate)
 /** A date and time without a zone, such as `"2026-03-29T01:30:00"`. */
 export const localTimestamp: FieldType<string> = sqlType("TIMESTAMP(6)", string)
@@ -144,8 +144,8 @@ type Flat<T> = { [N in keyof T]: T[N] } & {}
 type RowOf<F> = Flat<{ [N in Exclude<keyof F, OptionalNames<F>>]: Infer<F[N]> } & { [N in OptionalNames<F>]?: Infer<F[N]> }>
 
 /**
- * Declares a row: `row({ id: int64, amount: decimal, note: optional(string) })`. It has only these fields, and a value that does
- * not fit its field fails the record.
+ * Declares a row: `row({ id: int64, amount: decimal, note: optional(string) })`. The row has only these fields, and a value that
+ * does not fit its field fails the record.
  */
 export function row<F extends Record<string, Codec<unknown>>>(fields: F): RowType<RowOf<F>> {
   const all = Object.entries(fields).map(([name, codec]) => ({ name, ...inField(name, codec, () => fieldOf(codec)) }))

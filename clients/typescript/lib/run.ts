@@ -82,8 +82,8 @@ function awaitReply({ port, count }: Replies): Found {
 }
 
 /**
- * Runs a job, surviving node failures. It resolves when the job has finished, and rejects with a {@link HoldfastError} if the job
- * ends in any other way. It does not handle signals or set the exit status of the process.
+ * Runs a job, surviving node failures. The promise resolves when the job has finished, and rejects with a {@link HoldfastError}
+ * if the job ends in any other way. This function does not handle signals or set the exit status of the process.
  */
 export async function run(job: Job, { signal, logger = stderr, env = process.env }: RunOptions = {}): Promise<void> {
   if (signal?.aborted) throw new HoldfastError({ reason: "STOPPED", message: "the program was stopped" })
@@ -156,8 +156,8 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
 }
 
 /**
- * Like {@link run}, for a program that does nothing else: SIGTERM and SIGINT stop it, and an error ends the process with the
- * error's exit status.
+ * Like {@link run}, for a program that does nothing else: SIGTERM and SIGINT stop the program, and an error ends the process with
+ * the error's exit status.
  */
 export async function main(job: Job, options: Omit<RunOptions, "signal"> = {}): Promise<void> {
   const stopped = new AbortController()

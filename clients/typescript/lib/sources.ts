@@ -33,7 +33,7 @@ export interface EventTime<T> {
 
 /** The event-time options of a source whose format the nodes decode. */
 export interface RowTime<T> extends EventTime<T> {
-  /** The column that holds each row's time, as an instant or in ms since 1970. Use it instead of `timestamp`. */
+  /** The column that holds each row's time, as an instant or in ms since 1970. Use this option instead of `timestamp`. */
   column?: keyof T & string
 }
 
@@ -82,7 +82,7 @@ export function fromKafka<T>(
 ): Stream<T>
 /**
  * Returns the records of Kafka topics, which the nodes read. Values are strings by default. `format` may be a codec, or a
- * function that takes the whole record and may return undefined to drop it.
+ * function that takes the whole record and may return undefined to drop the record.
  */
 export function fromKafka<T = string>(
   options: KafkaSourceOptions & { format?: Deserializer<T>; eventTime?: EventTime<NoInfer<T>> },
@@ -109,8 +109,8 @@ export function fromKafka<T>(
 }
 
 /**
- * Returns a source that emits these values and then ends. It needs no Kafka. The values are sent in the plan, so they must total
- * less than 4 MiB.
+ * Returns a source that emits these values and then ends. The source needs no Kafka. The values are sent in the plan, so they
+ * must total less than 4 MiB.
  */
 export function fromValues<T>(
   values: T[],

@@ -42,7 +42,7 @@ export interface Aggregate<In, Accumulator, Out> {
   create(): Accumulator
   add(accumulator: Accumulator, value: In): Accumulator
   result(accumulator: Accumulator): Out
-  /** Merges two accumulators. Without it, sliding windows and sessions keep every value until they close. */
+  /** Merges two accumulators. Without this method, sliding windows and sessions keep every value until they close. */
   merge?(earlier: Accumulator, later: Accumulator): Accumulator
 }
 
@@ -52,7 +52,7 @@ export interface StateOptions<T> {
   ttl?: { ms: number; refreshOnRead?: boolean; returnExpired?: boolean }
   /** The version of the type, starting at 0. */
   version?: number
-  /** For each older version, the codec that reads its values as the current type; see {@link converted}. */
+  /** For each older version, the codec that reads values of that version as the current type; see {@link converted}. */
   migrate?: Record<number, Pick<Codec<T>, "type" | "decode">>
 }
 
@@ -62,7 +62,7 @@ export interface StateOptions<T> {
 export interface Declaration<S> {
   readonly spec: State
   open(table: Table): S
-  /** How a query decodes a value, an element or an entry. Programs do not use it. */
+  /** How a query decodes a value, an element or an entry. Programs do not use this field. */
   readonly stored?: { read(data: Buffer): unknown; mapKeys?: Codec<unknown> }
 }
 /** The state declarations of a function, keyed by name. */
@@ -73,12 +73,18 @@ export type States<D> = { [Name in keyof D]: D[Name] extends Declaration<infer S
 export const isKeyed = (spec: State) => spec.kind < Kind.OPERATOR_LIST
 export const specs = (states: Declarations) => Object.entries(states).map(([name, { spec }]) => ({ ...spec, name }))
 
-/** One state of one instance: its content for the keys of a call, and the changes to it. Operator state has only the key 0. */
+/**
+ * One state of one instance: the state's content for the keys of a call, and the changes to that content. Operator state has only
+ * the key 0.
+ */
 export class Table {
   changes: Change[][] = []
   /** The content of an operator state, for a checkpoint. */
   snapshot = (): Buffer[] => []
-  /** The keys whose list or map was omitted from the call, and the function that fetches it from the node (rule S22). */
+  /**
+   * The keys whose list or map was omitted from the call, and the function that fetches such a list or map from the node (rule
+   * S22).
+   */
   leftOut = new Set<number>()
   ask?: (key: number, mapKey?: Buffer) => Found | undefined
   #given = new Cells()
@@ -306,7 +312,7 @@ export const aggregating = <In, A, Out>(codec: Codec<A>, f: Aggregate<In, A, Out
   )
 
 /**
- * A list for each subtask. When the parallelism changes, its elements are redistributed. With `union`, each subtask restores the
+ * A list for each subtask. When the parallelism changes, the elements are redistributed. With `union`, each subtask restores the
  * elements of all subtasks.
  */
 export const operatorList = <T>(codec: Codec<T>, { union = false } = {}): Declaration<ListState<T>> =>

@@ -33,9 +33,14 @@ export const sideOutput = <T>(codec: Codec<T> = anything): SideOutput<T> => ({ c
 /** How values are routed to a subtask of the next operator. `mark` sets a row's key. */
 type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row, value: T): void }
 
-/** The options of a stateless function. With a policy, it runs in its own step, and its input goes through the stream's codec. */
+/**
+ * The options of a stateless function. With a policy, the function runs in its own step, and its input goes through the stream's
+ * codec.
+ */
 type FunctionOptions = Pick<OperatorOptions, "onRecordError"> & {
-  /** Names the function in `holdfast describe`, `holdfast peek` and the console. The default is its name in the code. */
+  /**
+   * Names the function in `holdfast describe`, `holdfast peek` and the console. The default is the function's name in the code.
+   */
   name?: string
 }
 
@@ -189,10 +194,11 @@ export class Stream<T> extends Flow<undefined, T> {
 
   /**
    * Delays each value until the value can no longer change, and then emits it once. Put `final` before anything that acts on the
-   * result of a window or a join, such as an alert. A result is provisional while records may still arrive that change it, for
-   * example because the clock has closed its window during a pause. `final` holds such a value for as long as necessary, and
-   * drops it if it is withdrawn. After `longestWait` ms it emits the value anyway. If the result changes later, the new version
-   * is emitted too, and the job reports the late change. At the end of the input it emits all remaining values.
+   * result of a window or a join, such as an alert. A result is provisional as long as later records may still change it. This
+   * happens, for example, when the clock closes a window during a pause in the input. `final` holds such a value for as long as
+   * necessary, and drops any value that is withdrawn. After `longestWait` ms, a value is emitted anyway. If the result changes
+   * later, the new version is emitted too, and the job reports the late change. At the end of the input, `final` emits all
+   * remaining values.
    */
   final(options: OperatorOptions & { longestWait?: number } = {}): Stream<T> {
     const edges = new Stream(this.taps, this.codec).edges(0, encodeWith(this.codec))
@@ -206,8 +212,8 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Sends each value to the subtask that owns its key. The key is a string unless `type` is given. `coPartitioned` declares that
-   * the source is already partitioned by that key.
+   * Sends each value to the subtask that owns the value's key. The key is a string unless `type` is given. `coPartitioned`
+   * declares that the source is already partitioned by that key.
    */
   keyBy<K = string>(
     f: (value: T) => NoInfer<K>,
@@ -223,8 +229,8 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Turns a stream of changes into the table of a join. `key` may read only primary key columns, since a delete has no others. A
-   * field that an update lacks keeps its previous value.
+   * Turns a stream of changes into the table of a join. `key` may read only primary key columns, since a delete has no other
+   * columns. A field that an update lacks keeps its previous value.
    */
   asTable<K, C extends Change<unknown>>(this: Stream<C>, key: (row: Changed<C>) => K): Table<K, Changed<C>> {
     return { changes: this as Stream<unknown> as Stream<Change<Changed<C>>>, key }
@@ -315,7 +321,7 @@ export class Stream<T> extends Flow<undefined, T> {
 
   /**
    * Passes batches to `f` after their checkpoint has completed, one at a time and in order. A batch is redelivered, with the same
-   * id and values, until `f` succeeds within `timeout` ms (10 minutes by default). It may also be redelivered after a crash.
+   * id and values, until `f` succeeds within `timeout` ms (10 minutes by default). A batch may also be redelivered after a crash.
    */
   forEachCommitted(f: (batch: Committed<T>) => unknown, options: OperatorOptions & { timeout?: number } = {}): Sink {
     const connectorSink = { connector: "program", properties: propertiesOf({ timeout: interval(options.timeout) }) }
@@ -348,7 +354,7 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Returns taps for these values in steps that have the given policy. It adds a step where the policy differs, or where a
+   * Returns taps for these values in steps that have the given policy. A step is added where the policy differs, or where a
    * `rebalance` or `broadcast` must be applied first.
    */
   #under(onRecordError?: RecordErrorAction): Tap<T>[] {
@@ -403,7 +409,7 @@ export interface WindowedStream<K, T> {
 
 /** A stream with keys. All values of a key reach the same subtask, and values from one sender keep their order. */
 export class KeyedStream<K, T> extends Flow<K, T> {
-  /** Groups the values of each key into windows. A window emits its result when the watermark reaches its end. */
+  /** Groups the values of each key into windows. A window emits its result when the watermark reaches the end of the window. */
   window(windows: Windows & WindowOptions<T>): WindowedStream<K, T> {
     const values = () => this.#window(windows, "values", (data) => listOf(this.codec, data))
     // The node receives only the data that it folds, unless the side output needs whole late records.
@@ -488,8 +494,8 @@ export class KeyedStream<K, T> extends Flow<K, T> {
 
   /**
    * Drops a value if another value with the same key occurred less than `ttl` ms earlier in event time. A dropped value also
-   * restarts the `ttl`. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever
-   * the order of arrival.
+   * restarts the `ttl`. The other values are emitted when the watermark reaches their timestamps, so the earliest value wins,
+   * whatever the order of arrival.
    */
   distinct(options: OperatorOptions & { ttl: number }): Stream<T> {
     const operator = { name: "distinct", properties: { "ttl-ms": `${duration(options.ttl)}` } }
@@ -506,7 +512,10 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     return this.#join(right, how, true)
   }
 
-  /** Adds a built-in operator, which the nodes implement. Each of its records is a list that holds a value and its fields. */
+  /**
+   * Adds a built-in operator, which the nodes implement. Each of the operator's records is a list that holds a value and the
+   * fields extracted from that value.
+   */
   #builtIn<R>(options: OperatorOptions, { operator, fields, result }: BuiltInCall<T, R>): Stream<R> {
     const edges = this.edges(0, (row, value) => {
       row.value = pack([this.codec.encode(value), ...(fields?.(value) ?? [])].map(toBuffer))

@@ -1,4 +1,4 @@
-// Finds the tumbling, sliding and calendar windows that contain a given time, as a node does. The test helper uses it.
+// Finds the tumbling, sliding and calendar windows that contain a given time, as a node does. The test helper uses this module.
 import type { WindowAssigner } from "./generated/simple.js"
 import { DAY } from "./windows.js"
 
@@ -17,7 +17,7 @@ function ahead(timeZone: string, time: number): number {
   return (sign === "+" ? 1000 : -1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds))
 }
 
-/** Returns the instant at which a zone's clock first shows the given time, or skips it. */
+/** Returns the instant at which a zone's clock first shows the given time, or skips that time. */
 function shows(timeZone: string, clock: number): number {
   const [old, current] = [clock - ahead(timeZone, clock - DAY), clock - ahead(timeZone, clock + DAY)]
   if (old + ahead(timeZone, old) === clock) return old

@@ -27,7 +27,7 @@ type Entry = { value: Buffer; mapKey: Buffer | null; written: number }
  * A timer of a step. If `waits` is set, the timer fires only when the watermark advances, even if its time has already passed.
  */
 type Due = { step: number; time: number; clock: Clock; waits: boolean; owner?: string; fire(): Promise<void> }
-/** A record that waits for an earlier timer of its key. */
+/** A record that waits for an earlier timer of the same key. */
 type Waiting = { item: Item; argument: number }
 
 /** Returns the id of a key within a step. */
@@ -44,9 +44,9 @@ export type Written = { key?: string; value?: string; timestamp: number }
 const shown = ({ key, value, time }: Item): Written => ({ key: key?.toString(), value: value?.toString(), timestamp: time })
 
 /**
- * Runs a job in one subtask, with time controlled by the test. Values and states go through their codecs, as on a cluster. An
- * error thrown by a function propagates from the call that caused it, unless a policy handles it. If the test run cannot
- * reproduce a cluster's result, it throws an error that says so.
+ * Runs a job in one subtask, with time controlled by the test. Values and states go through their codecs, as on a cluster. If a
+ * function throws and no policy handles the error, the test's current call rethrows the error. If the test run cannot reproduce a
+ * cluster's result, it throws an error that says so.
  */
 export class TestRun {
   readonly #instances = new Map<number, Instance>()
@@ -54,7 +54,7 @@ export class TestRun {
   /** The handlers, indexed by step and then by key. */
   readonly #keyed: Map<string, Keyed>[]
   readonly #timers = new Map<unknown, Due>()
-  /** For each sink, the items that it has received and the number of them that the test has seen. */
+  /** For each sink, the items that the sink has received, and the number of those items that the test has seen. */
   readonly #written = new Map<string, { items: Item[]; seen: number }>()
   /** The waiting records of each step and key, sorted by time. */
   readonly #waiting = new Map<string, Waiting[]>()
@@ -78,7 +78,7 @@ export class TestRun {
     this.#lags = lagsOf(job.plan.steps, this.#strict)
   }
 
-  /** Opens the functions of a job, and sends the values of its `fromValues` sources. */
+  /** Opens the functions of a job, and sends the values of the job's `fromValues` sources. */
   static async start(job: Job): Promise<TestRun> {
     const test = new TestRun(job)
     await test.#open()
@@ -120,8 +120,8 @@ export class TestRun {
 
   /**
    * Advances event time, or the clock for timers and TTLs (which starts at 0), and fires the due timers. All times are ms since
-   * 1970. `idleUntil` advances the watermark as the clock does while the input is idle: later records for the windows that it
-   * closes then produce revisions.
+   * 1970. `idleUntil` advances the watermark as the clock does while the input is idle: later records for the windows that
+   * `idleUntil` closes then produce revisions.
    */
   async advance({
     watermark = -Infinity,
@@ -256,8 +256,8 @@ export class TestRun {
   }
 
   /**
-   * Calls a function under its policy. A skipped record has no answers. Retries do not actually wait, but their delays count
-   * toward the timeout.
+   * Calls a function under its error policy. A skipped record has no answers. Retries do not actually wait, but their delays
+   * count toward the timeout.
    */
   async #attempt(step: number, call: Call): Promise<Answer[]> {
     const { policy, jobPolicy = this.job.plan.settings["execution.record-errors.action"] === "skip" ? "skip" : "fail" } =
@@ -315,7 +315,7 @@ export class TestRun {
     }
   }
 
-  /** Passes a record to a function, unless it must wait for a timer. */
+  /** Passes a record to a function, unless the record must wait for a timer. */
   async #take(step: number, item: Item, keyed: boolean, argument: number): Promise<void> {
     const id = idOf(step, item)
     const watermark = this.#now(step, "event")

@@ -127,8 +127,8 @@ function asOfJoin({ leftOuter }: Join, host: Host): Keyed {
       if (waits && !isWithdrawn(item)) await emit(item)
       waits = false
     }
-    // If a value is behind the watermark, its row may be in the same backlog, so the value waits until the watermark or data time
-    // advances.
+    // If a value is behind the watermark, the matching row may be in the same backlog, so the value waits until the watermark or
+    // data time advances.
     host.at(item.time > host.now() || item.label?.stamp ? item.time : host.now() + 1, "event", first)
     host.at(item.time, "data", () => first())
   }

@@ -30,7 +30,7 @@ export function isStateless({ function: f, inputs }: Step): boolean {
   return !!f && !f.operatorStates.length && !f.snapshots && !f.capacity && !inputs.some((input) => input.keyType)
 }
 
-/** How long, in ms, a step's inputs and results may still change after data time has passed them. */
+/** How long, in ms, a step's inputs and results may still change after data time has passed their timestamps. */
 export interface Lags {
   lag: number
   ownLag: number
@@ -47,7 +47,7 @@ export function lagsOf(steps: Step[], strict: boolean): Lags[] {
     const by = window?.assigner ?? join?.assigner
     const byEventTime = !!by && !by.count && !by.processingTime
     const makes = byEventTime || join?.kind === JoinKind.TABLE_AS_OF || (join?.kind === JoinKind.INTERVAL && join.leftOuter)
-    // A value that comes right after a session's last millisecond still joins it.
+    // A value that comes right after a session's last millisecond still joins the session.
     const grace = byEventTime && by.gapMs && (!strict || takes) ? 1 : 0
     found.push({
       lag: Math.max(0, ...before.map(({ lag, ownLag }) => lag + ownLag)),

@@ -121,7 +121,7 @@ export function panes(
     const time = by.processingTime ? host.now(clock) : item.time
     const windows = gap ? [{ start: time, end: time + gap }] : windowsAt(by, time)
     const taken = windows.filter((bounds) => add(item, argument, bounds))
-    // A record in the gap between two windows belongs to no window. Only strict time treats it as late.
+    // A record in the gap between two windows belongs to no window. Only strict time treats such a record as late.
     if (windows.length ? !taken.length : host.strict && time + lateness <= host.now("data")) await late()
   }
 

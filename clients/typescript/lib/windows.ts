@@ -5,8 +5,8 @@ import type { OperatorOptions } from "./options.js"
 
 /**
  * Defines the windows, with times in ms: windows of a fixed `size`, sessions that end after a `gap`, or windows of a `count` of
- * values. With `slide` they overlap. `calendar` weeks begin on Monday. For calendar months, quarters and years, `offset` must be
- * at least 0 and less than 28 days.
+ * values. With `slide` the windows overlap. `calendar` weeks begin on Monday. For calendar months, quarters and years, `offset`
+ * must be at least 0 and less than 28 days.
  */
 export type Windows =
   | { size: number; slide?: number; offset?: number; timeZone?: string; processingTime?: boolean }
@@ -31,13 +31,13 @@ export type WindowResult<K, V> = {
   end: number
   value: V
   /**
-   * Set if the result replaces an earlier one: the clock had closed the window, and then more of its records arrived without
-   * being out of order.
+   * Set if the result replaces an earlier result. This happens when the clock has closed the window, and more records then arrive
+   * for that window without being out of order.
    */
   revision?: true
   /**
-   * Set in a revision: the sessions whose results it replaces. For other windows it is empty, since a revision replaces its
-   * own window's result.
+   * In a revision of a session, the sessions whose results the revision replaces. For other windows the list is empty, since a
+   * revision replaces the earlier result of the same window.
    */
   replaces?: { start: number; end: number }[]
 }

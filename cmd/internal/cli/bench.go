@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
-// benchProgram is the separate program that holds the benchmarks, which keeps their dependencies out of holdfast.
+// benchProgram is the separate program that holds the benchmarks, so that holdfast does not need their dependencies.
 const benchProgram = "holdfast-bench"
 
 func (a *app) benchCommand() *cobra.Command {

@@ -55,7 +55,7 @@ func (a *app) demo(ctx context.Context, cfg demo.Config) error {
 	return exit.Errorf(exit.Failure, "the demo failed: %w", err)
 }
 
-// demoOperatorCommand returns the command that the demo runs in the processes that it starts and kills.
+// demoOperatorCommand returns the command that the demo's worker processes run. The demo starts and kills these processes.
 func (a *app) demoOperatorCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: demo.OperatorCommand, Hidden: true, Short: "Count the words of the demo", Args: core.Exactly()}
 	brokers := cmd.Flags().StringSlice("bootstrap-servers", nil, "Kafka brokers")

@@ -1,5 +1,5 @@
-// Package cli is the command tree of holdfast. Each group of commands has a package below this one. All of them build on package
-// core, and package view provides the JSON and tables that several groups print.
+// Package cli is the command tree of holdfast. Each group of commands has a package below this one. All of these packages build on
+// package core, and package view provides the JSON and tables that several groups print.
 package cli
 
 import (

@@ -27,7 +27,7 @@ const DefaultAddress = "127.0.0.1:7070"
 
 const (
 	// minTry and maxTry bound the timeout of a single attempt. Each address gets a share of the total retry time, so that a frozen
-	// node does not use up all of it.
+	// node does not use up the whole time.
 	minTry, maxTry = 500 * time.Millisecond, 5 * time.Second
 	// slowTry is the timeout of a single attempt in DoSlowly. It is long because the called node may have to wait for unresponsive
 	// nodes.
@@ -84,8 +84,8 @@ func socketPath(address string) (path string, ok bool) {
 	return strings.TrimPrefix(path, "//"), ok
 }
 
-// Open returns a Cluster without connecting yet. While there is no leader or no node answers, a call is retried for up to
-// `patience`. If every address refuses connections, the call is retried only for [RefusedGrace]. A nil client means no TLS.
+// Open returns a Cluster without connecting yet. A call is retried for up to `patience` while there is no leader or no node
+// answers. If every address refuses connections, the call is retried only for [RefusedGrace]. A nil client means no TLS.
 func Open(addresses []string, patience time.Duration, client *grpctls.Client) (*Cluster, error) {
 	c := &Cluster{addresses: addresses, patience: patience, client: client}
 	for _, a := range addresses {
@@ -137,7 +137,7 @@ func (c *Cluster) Patience() time.Duration { return c.patience }
 type Call func(context.Context, grpc.ClientConnInterface) error
 
 // Do runs `call` on one node after another, until `call` succeeds or fails with an error that a retry cannot fix. `call` must be
-// safe to repeat. Reads always are, and changes carry a request id for this purpose. The error is an *exit.Error.
+// safe to repeat. Reads are always safe, and changes carry a request id that makes them safe. Any error is an *exit.Error.
 func (c *Cluster) Do(ctx context.Context, call Call) error {
 	share := c.patience / time.Duration(len(c.conns))
 	return c.do(ctx, min(max(share, minTry), maxTry), call)
@@ -276,7 +276,7 @@ func (c *Cluster) explain(ctx context.Context, last error) error {
 	return exit.Unreached("UNREACHABLE", text)
 }
 
-// View asks one node for its own view of the cluster, which needs no leader.
+// View asks one node for that node's own view of the cluster. The call works without a leader.
 func View(ctx context.Context, conn grpc.ClientConnInterface) (*holdfastv1.ClusterServiceDescribeResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, viewLimit)
 	defer cancel()

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// Context describes one cluster. It holds the names of credential files, never their content.
+// Context describes one cluster. It holds the names of credential files, never the credentials themselves.
 type Context struct {
 	// Address is a comma-separated list of the nodes' client addresses.
 	Address       string `yaml:"address" json:"address"`
@@ -131,7 +131,7 @@ func (f *File) Use(name string) error {
 	return nil
 }
 
-// Remove deletes a context. If it was the current one, no context is current afterwards.
+// Remove deletes a context. If that context was the current one, no context is current afterwards.
 func (f *File) Remove(name string) error {
 	if _, err := f.Get(name); err != nil {
 		return err

@@ -12,11 +12,11 @@ import (
 
 const bootstrapServers = "bootstrap.servers"
 
-// Options select dead letters and say how they are replayed.
+// Options select dead letters and control how the selected letters are replayed.
 type Options struct {
 	// Topic and Operator restrict the selection to the letters in one topic and from one operator, respectively.
 	Topic, Operator string
-	// To is a topic to which records are replayed in place of their original topics.
+	// To is the topic to which records are replayed, instead of the topics that the records came from.
 	To string
 	// AcceptRepeated also replays records that other operators may have processed already.
 	AcceptRepeated bool
@@ -24,7 +24,7 @@ type Options struct {
 	AcceptLate bool
 	// IncludeObsolete also replays records that the job has read again.
 	IncludeObsolete bool
-	// Properties configure the Kafka client. If they are nil, the client gets only the broker addresses from the job's
+	// Properties configure the Kafka client. If Properties is nil, the client gets only the broker addresses from the job's
 	// specification.
 	Properties map[string]string
 }
@@ -41,7 +41,7 @@ type Job struct {
 	Elsewhere []string
 }
 
-// topic is a dead-letter topic, together with the brokers that the job specifies for it.
+// topic is a dead-letter topic, together with the brokers that the job specifies for that topic.
 type topic struct{ name, brokers string }
 
 // Of finds the dead-letter topics of a job. It fails if there are none. `newest` is the job's newest completed checkpoint, or nil.
@@ -101,7 +101,7 @@ func reads(o *holdfastv1.Operator, topic string) bool {
 }
 
 // `decodes` reports whether a source has a format. The letters of such a source contain decoded rows instead of the raw bytes from
-// its topics.
+// the source's topics.
 func decodes(source *holdfastv1.Operator) bool {
 	return source.GetSource().GetProperties()[chain.FormatProperty] != ""
 }

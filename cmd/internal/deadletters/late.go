@@ -61,14 +61,14 @@ func (j *Job) late(l Letter, topic string) string {
 	return ""
 }
 
-// dropsLate reports whether an operator drops records that are older than its data time.
+// dropsLate reports whether an operator drops records that are older than the operator's data time.
 func dropsLate(d *holdfastv1.OperatorDefinition) bool {
 	w := d.GetWindows()
 	return d != nil && d.Kind != holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN && !d.LateOutput && !w.GetProcessingTime() && w.GetCount() == 0
 }
 
 // lastTime returns the data time at which an operator begins to treat a record with the given timestamp as late, fully or in part.
-// The result is exact for fixed-size windows in UTC. For other operators it may be too early.
+// The result is exact for fixed-size windows in UTC. For other operators the result may be too early.
 func lastTime(d *holdfastv1.OperatorDefinition, timestamp int64) int64 {
 	last := timestamp
 	if w := d.GetWindows(); w.GetSlideMs() > 0 && w.GetTimeZone() == "" {

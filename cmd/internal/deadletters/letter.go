@@ -73,7 +73,7 @@ func (l Letter) Origin() *Place {
 	return &Place{l.Header("topic"), int32(partition), int64(offset)}
 }
 
-// digest identifies a failed record, even if its topic has been deleted and recreated.
+// digest identifies a failed record, even if the record's topic has been deleted and recreated.
 type digest [16]byte
 
 // `receipt` returns a digest that identifies the failure, not just the record. If the job rereads a record and the record fails
@@ -85,8 +85,8 @@ func (l Letter) digest(reading string) digest {
 	return digest(sum[:])
 }
 
-// copyOf returns a copy of the letter's failed record. The copy is addressed to the record's original partition or, if it goes to
-// another topic, partitioned by key.
+// copyOf returns a copy of the letter's failed record. If the copy goes to the original topic, it is addressed to the record's
+// original partition. If the copy goes to another topic, it is partitioned by key.
 func (l Letter) copyOf(failed *kgo.Record, to string, readings []*holdfastv1.Reading) *kgo.Record {
 	from := l.Origin()
 	r := &kgo.Record{Topic: cmp.Or(to, from.Topic), Partition: from.Partition, Key: bytes.Clone(failed.Key), Value: bytes.Clone(failed.Value), Timestamp: failed.Timestamp}

@@ -108,7 +108,7 @@ func (r *copier) add(ctx context.Context, l Letter) (err error) {
 	return r.commit(ctx)
 }
 
-// commit writes the copies of the batch together with their receipts (D1).
+// commit writes the batch's record copies together with the receipts for those copies (D1).
 func (r *copier) commit(ctx context.Context) error {
 	switch err := r.transact(ctx, r.records); {
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):

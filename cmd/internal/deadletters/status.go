@@ -73,7 +73,8 @@ func (j *Job) mayReadAgain(p *Place) bool {
 }
 
 // `repeats` returns the reason why copying the letter's record to the given topic may count the record twice (D7). The failed chain
-// has undone its own work on the record, but other operators may have processed it. `repeats` returns "" if there is no such risk.
+// has undone its own work on the record, but other operators may have processed the record. `repeats` returns "" if there is no
+// such risk.
 func (j *Job) repeats(l Letter, topic string) string {
 	if uid := l.Header("fan-out"); uid != "" {
 		return fmt.Sprintf("operator %q may have made several values of the record, of which only one has failed", uid)

@@ -74,7 +74,7 @@ type demo struct {
 	result    Result
 }
 
-// Run runs the demo and prints its verdict. All processes that it started have ended when it returns.
+// Run runs the demo and prints its verdict. By the time Run returns, all of the demo's processes have ended.
 func Run(ctx context.Context, cfg Config) error {
 	d := &demo{cfg: cfg, Timeline: cfg.Timeline, result: Result{Demo: "failed", Kills: []Kill{}}}
 	began := time.Now()
@@ -191,7 +191,7 @@ func (d *demo) startTraffic(ctx context.Context) (err error) {
 	if d.traffic, err = newTraffic(d.broker.ListenAddrs(), d.cfg.RecordsPerSecond); err != nil {
 		return err
 	}
-	// The traffic outlives this step, and runs until `drain` stops it.
+	// The traffic outlives this step, and runs until `drain` stops the traffic.
 	d.traffic.start(context.WithoutCancel(ctx))
 	d.say("%g records a second are written from here on, whatever dies", d.cfg.RecordsPerSecond)
 	if err := d.settle(ctx); err != nil {

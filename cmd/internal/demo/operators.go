@@ -47,7 +47,7 @@ func (d *demo) startOperators(ctx context.Context) error {
 		Processes: 2, Parallelism: 1, Addresses: d.cluster.Addresses(), Env: withoutTLS(),
 		Logs:    supervise.LogNames{Dir: d.outputDir(), User: d.cfg.User, Job: jobName, Host: d.cfg.Host},
 		Restart: true, MinDelay: 200 * time.Millisecond, MaxDelay: 2 * time.Second, GiveUp: 5, Grace: operatorGrace,
-		// Restart a process even if the user has asked it to stop.
+		// Restart a process even if the user has asked that process to stop.
 		Over:   func(context.Context, procs.Exit, int) bool { return false },
 		Report: func(ctx context.Context, id string) error { return jobs.ReportExit(ctx, d.api, id) },
 	})

@@ -89,7 +89,7 @@ func (t *traffic) run(ctx context.Context, stop, done chan struct{}) {
 }
 
 func (t *traffic) produce(ctx context.Context, word string) {
-	// Count the word before sending it, so that no output line can precede its count.
+	// Count the word before sending it, so that the word is always counted here before an output line shows it.
 	t.mu.Lock()
 	t.sent[word]++
 	t.total++

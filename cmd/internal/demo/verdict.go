@@ -53,7 +53,7 @@ type Kill struct {
 	checkpoint uint64
 }
 
-// drain stops the traffic and waits until all of it has been counted, printed and checkpointed.
+// drain stops the traffic and waits until every record has been counted, printed and checkpointed.
 func (d *demo) drain(ctx context.Context) error {
 	flush, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()

@@ -153,7 +153,7 @@ func (w *watcher) end(g *gap) time.Duration {
 	return max(g.longest, time.Since(g.since))
 }
 
-// `reached` reports whether every word has been printed with its count in `want`.
+// `reached` reports whether every word has been printed with the count that `want` lists for that word.
 func (w *watcher) reached(want map[string]int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

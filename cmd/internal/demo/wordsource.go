@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// wordSource reads the topic of the demo from its first offset.
+// wordSource reads the demo's topic from the beginning.
 type wordSource struct{ brokers []string }
 
 // Spec implements source.Source.
@@ -49,7 +49,7 @@ type wordReader struct {
 	client    *kgo.Client
 	positions []source.Position
 	ends      []atomic.Int64
-	// splitOf maps a partition to the index of its split.
+	// splitOf maps a partition to the index of the split that reads the partition.
 	splitOf map[int32]int
 }
 

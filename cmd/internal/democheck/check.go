@@ -35,7 +35,7 @@ type Report struct {
 	// MissingPrinted and MissingInState count the two kinds of loss.
 	MissingPrinted int64 `json:"missing_printed"`
 	MissingInState int64 `json:"missing_in_state"`
-	// TooHigh counts the printed numbers that exceed their word's count in the topic.
+	// TooHigh is the number of printed counts that are higher than the number of times that the word occurs in the topic.
 	TooHigh int64 `json:"too_high"`
 	// ExtraKeys counts the words that appear in the state or the output but were never produced.
 	ExtraKeys int64 `json:"extra_keys"`

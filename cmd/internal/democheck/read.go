@@ -32,7 +32,7 @@ type Config struct {
 	Replicas int
 }
 
-// Run reads the topic, the state and the output, and checks them.
+// Run reads the topic, the state and the output, and checks all three.
 func Run(ctx context.Context, cfg Config, cluster *connect.Cluster) (*Report, error) {
 	var in Input
 	var err error

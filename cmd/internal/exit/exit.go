@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// Code is an exit code of the program. The numbers are part of its interface.
+// Code is an exit code of the program. The numbers are part of the program's interface.
 type Code int
 
 // The exit codes. Both the help text and the reference print Meanings, so that only one list has to be maintained.

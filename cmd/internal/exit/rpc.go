@@ -14,7 +14,7 @@ import (
 const domain = "holdfast"
 
 // FromRPC turns the error of a call into one sentence and an exit code, based on the reason in the error's ErrorInfo. A status
-// without ErrorInfo comes from gRPC itself, such as a refused connection or a timeout, and is mapped by its code.
+// without ErrorInfo comes from gRPC itself, such as a refused connection or a timeout, and is mapped by its gRPC code.
 func FromRPC(err error) error {
 	if err == nil {
 		return nil
@@ -142,7 +142,7 @@ var hints = map[string]string{
 // jobEnded is the hint key for a JOB_STATE error about an ended job whose state is still kept.
 const jobEnded = "JOB_STATE of a job that has ended"
 
-// hintFor returns the key of the hint for an error: its reason, or a more specific key.
+// hintFor returns the key under which the hint for an error is stored. The key is the error's reason, or something more specific.
 func hintFor(reason string, st *status.Status) string {
 	for _, d := range st.Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok && reason == "JOB_STATE" {

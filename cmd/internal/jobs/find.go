@@ -27,7 +27,7 @@ func meant(word string, list []*holdfastv1.JobSummary) (id string, err error) {
 	var fit []string
 	for _, j := range list {
 		if j.GetName() == word {
-			return j.GetJobId(), nil // the job started after the command had looked for it
+			return j.GetJobId(), nil // the job started only after the command's first lookup
 		}
 		if len(word) >= leastBeginning && strings.HasPrefix(j.GetJobId(), word) {
 			fit = append(fit, j.GetJobId())

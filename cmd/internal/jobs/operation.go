@@ -29,8 +29,8 @@ func TakeCheckpoint(ctx context.Context, c *connect.Cluster, job string) (*holdf
 }
 
 // Operate starts an operation and waits for its outcome. A failure is an *exit.Error with the reason. If `look` is not nil, it
-// receives progress updates. A savepoint that fails because a process of the job went away is started again, and then uses the
-// newest completed checkpoint.
+// receives progress updates. If a savepoint fails because one of the job's processes went away, Operate starts the savepoint again.
+// The retry uses the newest completed checkpoint.
 func Operate(ctx context.Context, c *connect.Cluster, begin Begin, look func(*holdfastv1.Checkpoint)) (*holdfastv1.Checkpoint, error) {
 	for tries := 1; ; tries++ {
 		begun, err := start(ctx, c, begin)

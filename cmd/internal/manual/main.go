@@ -1,5 +1,5 @@
 // Command manual writes the man pages and completion scripts of holdfast and holdfastd into a directory with the layout of
-// /usr/share. It generates them from the commands' help and the configuration keys, so they always agree.
+// /usr/share. The files are generated from the commands' help and the configuration keys, so the files always match the programs.
 package main
 
 import (

@@ -25,8 +25,8 @@ func (p *page) roff(date time.Time) []byte {
 
 var escapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "^", `\(ha`)
 
-// escape protects a line from roff, so that nothing in it is taken for a request, or turned into typographic characters that a
-// shell would not understand.
+// escape escapes a line of text for roff. Otherwise roff could take part of the line for a request, or turn it into typographic
+// characters that a shell would not understand.
 func escape(line string) string {
 	if line = escapes.Replace(line); strings.HasPrefix(line, ".") {
 		return `\&` + line

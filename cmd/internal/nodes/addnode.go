@@ -58,7 +58,8 @@ func (c *Cluster) Node(name string) (Node, error) {
 	return *n, nil
 }
 
-// Forget stops a node that was removed from the cluster and drops it from the file. The node's data and log are kept.
+// Forget stops a node that was removed from the cluster and deletes the node's entry from cluster.json. The node's data and log are
+// kept.
 func (c *Cluster) Forget(name string) error {
 	return c.locked(func() error {
 		n, err := c.find(name)

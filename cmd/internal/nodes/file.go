@@ -15,8 +15,8 @@ import (
 // fileName is the name of the file that describes a local cluster. The file is in the cluster's directory.
 const fileName = "cluster.json"
 
-// fileVersion is incremented when an older program would misread the file. Version 2 added TLS, without which the nodes would not
-// reach each other.
+// fileVersion is incremented when an older program would misread the file. Version 2 added the TLS settings. Nodes that were
+// started without these settings could not reach each other.
 const fileVersion = 2
 
 type file struct {
@@ -38,7 +38,7 @@ type Node struct {
 	PeerAddress   string `json:"peer_address"`
 	// Joined is set if the node was added later, rather than being an initial member.
 	Joined bool `json:"joined,omitempty"`
-	// Pid is the id of the most recently started process, or 0 if it has been stopped.
+	// Pid is the id of the most recently started process, or 0 if that process has been stopped.
 	Pid int `json:"pid"`
 
 	dir string

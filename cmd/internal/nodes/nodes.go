@@ -1,6 +1,6 @@
 // Package nodes runs the nodes of a cluster as processes of this machine, all in one directory: cluster.json (names, addresses,
 // pids), <name>/ (data), logs/<name>.log, checkpoints/ and savepoints/. All state is in the directory, so any number of programs
-// may use it.
+// may use the cluster.
 package nodes
 
 import (
@@ -29,7 +29,7 @@ type Cluster struct {
 	dir string
 	// Bound makes the nodes die with this process; see procs.Spec.
 	Bound bool
-	// Flags are passed to each node that is started, in addition to its own flags.
+	// Flags are passed to each node that is started, in addition to the node-specific flags.
 	Flags []string
 	// NoCheckpointDir stops the nodes from using CheckpointDir as the default checkpoint directory. A job without storage settings
 	// then keeps its state in the log.
@@ -163,7 +163,7 @@ func (c *Cluster) Addresses() []string {
 // Running reports whether the node's most recent process is still running.
 func (n Node) Running() bool { return procs.Is(n.Pid, n.DataDir()) }
 
-// Kill ends one node with SIGKILL and returns its pid.
+// Kill ends one node with SIGKILL and returns the node, including its pid.
 func (c *Cluster) Kill(name string) (Node, error) {
 	var killed Node
 	err := c.locked(func() error {

@@ -69,7 +69,7 @@ func (c *Cluster) Allow(urls ...string) (added []string, err error) {
 	return added, err
 }
 
-// Disallow removes roots that Allow added. A root that the nodes refuse would otherwise keep them from ever starting again.
+// Disallow removes roots that Allow added. A root that the nodes refuse would otherwise keep the nodes from ever starting again.
 func (c *Cluster) Disallow(urls ...string) error {
 	return c.locked(func() error {
 		c.roots = slices.DeleteFunc(c.roots, func(u string) bool { return slices.Contains(urls, u) })
@@ -78,7 +78,7 @@ func (c *Cluster) Disallow(urls ...string) error {
 }
 
 // rootArgs returns the flag that lists the allowed roots. It also creates the cluster's own checkpoint and savepoint directories,
-// because a root must exist when a node starts.
+// because a root must exist before a node can start.
 func (c *Cluster) rootArgs() ([]string, error) {
 	roots := slices.Clone(c.roots)
 	for _, own := range []string{c.CheckpointDir(), c.SavepointDir()} {

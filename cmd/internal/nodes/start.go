@@ -17,7 +17,7 @@ import (
 const servingPoll = 20 * time.Millisecond
 
 // Start starts the named nodes, or all nodes if none is named, and skips nodes that are already running. `binary` is the path of
-// the server program. Start returns the nodes that it started, without waiting for them.
+// the server program. Start returns the newly started nodes, and does not wait for them to serve.
 func (c *Cluster) Start(binary string, names ...string) ([]Node, error) {
 	var started []Node
 	err := c.locked(func() error {

@@ -68,7 +68,7 @@ func mustHave(dir string, want []string) error {
 	return exit.Errorf(exit.Usage, "--tls-dir %s has no %s; it must contain %s", dir, strings.Join(missing, ", "), strings.Join(want, ", "))
 }
 
-// tlsArgs returns a node's TLS flags. One certificate serves both of its ports.
+// tlsArgs returns a node's TLS flags. One certificate serves both of the node's ports.
 func (c *Cluster) tlsArgs(node string) []string {
 	if c.tlsDir == "" {
 		return nil

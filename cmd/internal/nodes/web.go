@@ -26,8 +26,8 @@ func (n Node) daemonFile() (f daemonFile) {
 	return f
 }
 
-// webArgs returns the flags that make a node serve REST and the console at their previous addresses, so that an open browser page
-// can reconnect.
+// webArgs returns the flags that make a node serve REST and the console at the same addresses as before, so that an open browser
+// page can reconnect.
 func (n Node) webArgs() []string {
 	before := n.daemonFile()
 	return []string{"--rest-listen", freeAgain(before.RESTAddress), "--console-listen", freeAgain(before.ConsoleAddress)}
@@ -46,8 +46,8 @@ func freeAgain(address string) string {
 	return address
 }
 
-// URLs returns the addresses of a node's REST API and console. They are empty if the node is not running or does not serve
-// them.
+// URLs returns the addresses of a node's REST API and console. An address is empty if the node is not running or does not offer
+// that service.
 func (c *Cluster) URLs(n Node) (rest, console string) {
 	f := n.daemonFile()
 	if f.PID != n.Pid || !n.Running() {

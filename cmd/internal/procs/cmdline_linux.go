@@ -18,7 +18,7 @@ func commandLine(pid int) ([]string, error) {
 	return args, nil
 }
 
-// `exiting` reports whether the process has released its memory, and with it the command line, but still has live threads. Those
+// `exiting` reports whether the process has released its memory, including the command line, but still has live threads. Those
 // threads may be in the middle of a write.
 func exiting(pid int) bool {
 	args, err := commandLine(pid)

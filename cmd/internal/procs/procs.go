@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 )
 
-// Spec describes a process to start. The process runs in its own session, so that a terminal's Ctrl-C does not reach it.
+// Spec describes a process to start. The process runs in its own session, so that a terminal's Ctrl-C does not reach the process.
 type Spec struct {
 	Path string
 	Args []string

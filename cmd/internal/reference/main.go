@@ -71,7 +71,7 @@ func writeCommand(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
-// writeCode writes a code block, unless it would be empty.
+// writeCode writes a code block, unless `code` is empty.
 func writeCode(w io.Writer, language, code string) {
 	if code != "" {
 		fmt.Fprintf(w, "```%s\n%s\n```\n\n", language, strings.TrimRight(code, "\n"))

@@ -118,8 +118,8 @@ func (p *packagePage) writeComment(text string, examples []*doc.Example) {
 	}
 }
 
-// linkTo returns the URL of a name in a comment. Fields and the methods of interfaces have no heading, so their links point to
-// their type.
+// linkTo returns the URL of a name in a comment. Fields and the methods of interfaces have no heading, so a link to one points to
+// the enclosing type.
 func (p *packagePage) linkTo(link *comment.DocLink) string {
 	switch {
 	case link.ImportPath == "" && (link.Recv == "" || p.hasMethod(link.Recv, link.Name)):

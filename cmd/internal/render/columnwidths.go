@@ -15,8 +15,8 @@ const (
 
 var idRE = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// `fit` returns the lines of the table and the widths of its columns. To fit a narrow terminal, it first shortens ids, then drops
-// optional columns, and then truncates the widest columns.
+// `fit` returns the lines of the table and the widths of the table's columns. To fit a narrow terminal, it first shortens ids, then
+// drops optional columns, and then truncates the widest columns.
 func (t *Table) fit() (lines [][]string, widths []int) {
 	lines = append([][]string{t.Header}, t.Rows...)
 	widths = widthsOf(lines)

@@ -40,7 +40,7 @@ func (p *Progress) Set(what string) {
 	p.what = what
 }
 
-// Stop stops the display and clears its line. Call it only once.
+// Stop stops the display and clears its line. Call Stop only once.
 func (p *Progress) Stop() {
 	close(p.stop)
 	<-p.done

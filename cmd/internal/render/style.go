@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// Style colours words. The zero value leaves them as they are.
+// Style colours words. The zero value adds no colour.
 type Style struct{ on bool }
 
 // StyleFor returns the style for w. The style uses colour only if w is a terminal, the terminal is not dumb, and NO_COLOR

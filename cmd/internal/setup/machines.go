@@ -24,7 +24,7 @@ type Machines struct {
 	// Hosts lists the machines' names or IP addresses, which both clients and other nodes use.
 	Hosts          []string
 	Port, PeerPort uint16
-	// ConfigDir is the directory in which a node's files will be installed on its machine.
+	// ConfigDir is the directory in which a node's files will be installed on that node's machine.
 	ConfigDir string
 	// CheckpointDir is the URL of the default directory for checkpoints; it may be empty.
 	CheckpointDir string

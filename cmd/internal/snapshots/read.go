@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// openLimit is how long a node may take to send the first entries. For a backend's native snapshot it may have to fetch files
-	// first.
+	// openLimit is how long a node may take to send the first entries. For a backend's native snapshot the node may have to fetch
+	// files first.
 	openLimit = 5 * time.Minute
 	// verifyLimit is the timeout for reading all files of a snapshot.
 	verifyLimit = 12 * time.Hour
@@ -56,7 +56,7 @@ type Reader struct {
 func Open(ctx context.Context, c *connect.Cluster, request *holdfastv1.ReadSnapshotRequest) (*Reader, error) {
 	var r *Reader
 	err := c.DoWithin(ctx, openLimit, func(try context.Context, conn grpc.ClientConnInterface) error {
-		// The stream outlives the call that opens it.
+		// The stream outlives the call that opens the stream.
 		life, cancel := context.WithCancel(ctx)
 		stop := context.AfterFunc(try, bug.Guarded(cancel))
 		stream, err := holdfastv1.NewStateServiceClient(conn).ReadSnapshot(life, request)

@@ -40,7 +40,7 @@ type RunProcess struct {
 	Log       string `json:"log"`
 }
 
-// Journal records the processes of a run in a file of its own.
+// Journal records the processes of a run in a separate file for that run.
 type Journal struct {
 	path string
 	mu   sync.Mutex

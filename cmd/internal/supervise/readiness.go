@@ -13,7 +13,7 @@ func (s *Supervisor) readyFile(slot int) string {
 	return filepath.Join(s.cfg.ReadyDir, strconv.Itoa(slot))
 }
 
-// readyEnvironment gives each process its own readiness file, since they cannot share one file or port.
+// readyEnvironment gives each process its own readiness file, since processes cannot share one file or port.
 func (s *Supervisor) readyEnvironment(slot int) []string {
 	if s.cfg.ReadyDir == "" {
 		return nil

@@ -39,8 +39,8 @@ type Config struct {
 	// GiveUp is the number of consecutive short-lived processes after which the run ends. A process is short-lived if it exits
 	// before `steady` has passed. 0 means that the run never gives up.
 	GiveUp int
-	// Over is called when a process has ended, with the number of consecutive exits in its slot. It returns true if no replacement
-	// is needed. If Over is nil, only failed processes are replaced.
+	// Over is called when a process has ended, with the number of consecutive exits in that process's slot. Over returns true if no
+	// replacement is needed. If Over is nil, only failed processes are replaced.
 	Over func(ctx context.Context, exit procs.Exit, ends int) bool
 	// Grace is the time between SIGTERM and SIGKILL.
 	Grace time.Duration
@@ -166,7 +166,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	return nil
 }
 
-// `keep` runs the process of one slot, and restarts it when it ends too early.
+// `keep` runs the process of one slot, and restarts the process whenever it ends too early.
 func (s *Supervisor) keep(ctx context.Context, slot int) error {
 	delay, ends := s.cfg.MinDelay, 0
 	for ctx.Err() == nil {

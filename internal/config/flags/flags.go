@@ -11,7 +11,7 @@ import (
 
 // Set holds the flags of one command line.
 type Set struct {
-	// Groups lists the flags under their titles, in the order that the help and the reference page use.
+	// Groups lists the flags under group titles, in the order that the help and the reference page use.
 	Groups []Group
 	values []*value
 }

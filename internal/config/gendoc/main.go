@@ -1,5 +1,5 @@
-// Command gendoc writes the reference page of the configuration, and the names of its keys
-// for clients in other languages.
+// Command gendoc writes the reference page of the configuration, and the names of the configuration keys for clients in other
+// languages.
 package main
 
 import (

@@ -4,7 +4,7 @@ package aggregate
 // As a float64, the value is a NaN that no arithmetic produces. As an int64, it is an arbitrary number above 9.2e18.
 const NullBits = 0x7FF8_6E75_6C6C_0001
 
-// SkipNil applies fn to the values that are not nil. Its accumulator and its result are nil until the first such value arrives.
+// SkipNil applies fn to the values that are not nil. The accumulator and the result are nil until the first such value arrives.
 func SkipNil[IN, V, ACC, OUT any](value func(IN) *V, fn Function[V, ACC, OUT]) Function[IN, *ACC, *OUT] {
 	return nilSkipping[IN, V, ACC, OUT]{value, fn}
 }

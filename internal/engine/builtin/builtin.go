@@ -1,5 +1,5 @@
 // Package builtin provides the operators that programs in all languages use by name: distinct and top. The operators never decode a
-// program's values, so one implementation serves them all. See "Built-in operators" in ../DESIGN.md.
+// program's values, so one implementation serves all languages. See "Built-in operators" in ../DESIGN.md.
 package builtin
 
 import (
@@ -36,8 +36,8 @@ type Input = chain.KeyedStream[string, rounds.Row]
 // Output is the stream that an operator emits. The value of each row is a [Record].
 type Output = chain.Stream[rounds.Row]
 
-// TypeProperty is a property of every operator. It names the encoding of the program's values, so that a new version of the program
-// does not read stored values as another type.
+// TypeProperty is a property of every operator. This property names the encoding of the program's values, so that a new version of
+// the program does not read stored values as another type.
 const TypeProperty = "type"
 
 // Spec is a program's request for an operator.
@@ -48,7 +48,7 @@ type Spec struct {
 	Windows *window.Plan
 }
 
-// Add adds a built-in operator to the graph of its input.
+// Add adds a built-in operator to the graph that `in` belongs to.
 func Add(in *Input, uid string, spec Spec) (*Output, error) {
 	op, known := operators[spec.Name]
 	if !known {
@@ -95,8 +95,8 @@ func (s Spec) number(property, what string, most int64) (int64, error) {
 	return n, nil
 }
 
-// `computes` returns the text that describes the operator in its definition. A new version of a program takes over the operator's
-// state only if this text stays the same, so `settings` must include every property on which the stored state depends.
+// `computes` returns the text that describes the operator in the operator's definition. A new version of a program takes over the
+// operator's state only if this text stays the same, so `settings` must include every property on which the stored state depends.
 func (s Spec) computes(settings ...string) string {
 	words := append([]string{s.Name}, settings...)
 	if typ := s.Properties[TypeProperty]; typ != "" {

@@ -16,7 +16,7 @@ import (
 )
 
 // Timer names. A result timer is set to a record's timestamp. The record is emitted when the watermark reaches that time, and the
-// result becomes final when data time reaches it.
+// result becomes final when data time reaches the same time.
 const resultTimers, expiryTimers = "result", "expiry"
 
 // addDistinct adds an operator that drops duplicates. A record is a duplicate if it follows an earlier record of the same key by
@@ -269,7 +269,7 @@ func (d *distinct) update(at int64, revision, final bool) error {
 }
 
 // `remember` records the hash of a provisional result in `emitted`, so that later updates can tell whether the result has changed.
-// It removes the entry once the result is withdrawn or final.
+// The entry is removed once the result is withdrawn or final.
 func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error {
 	if !withdrawn && !final {
 		if err := d.op.Time.Set(slot.DataTime, at, resultTimers, true); err != nil {

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// A sort field is empty for null. Otherwise its first byte is one of these kinds, and the rest is text: the string itself, or else a
-// decimal number. A time counts in seconds since 1970, and a boolean is 0 or 1.
+// A sort field is empty for null. Otherwise the field's first byte is one of these kinds, and the rest is text: the string itself,
+// or else a decimal number. A time counts in seconds since 1970, and a boolean is 0 or 1.
 const (
 	kindNumber  = 'n'
 	kindString  = 's'
@@ -72,8 +72,8 @@ func compareNumbers(a, b []byte) int {
 	case x != y || x == 0 || math.IsInf(x, 0):
 		return cmp.Compare(x, y)
 	}
-	// Different numbers may round to the same float64. The range of float64 bounds their exponents, and therefore the size of their
-	// exact values as big.Rat.
+	// Different numbers may round to the same float64. The range of float64 bounds the exponents of such numbers, and therefore the
+	// size of the exact values as big.Rat.
 	exactX, isX := new(big.Rat).SetString(string(a))
 	exactY, isY := new(big.Rat).SetString(string(b))
 	if !isX || !isY {

@@ -41,7 +41,8 @@ func addTop(in *Input, uid string, spec Spec) (*Output, error) {
 	return window.Add(windows, uid, spec.computes(strconv.FormatInt(n, 10), order), false, begin), nil
 }
 
-// emitRanks emits the ranking of a window. All its rows have one stamp, so a new ranking replaces the whole earlier one.
+// emitRanks emits the ranking of a window. All rows of the ranking share one stamp, so a new ranking replaces the earlier ranking
+// as a whole.
 func emitRanks(_ string, w window.Window, best [][]byte, out *chain.Collector[rounds.Row]) error {
 	var revision int64
 	if window.RevisionOf(out) != nil {
@@ -176,8 +177,8 @@ func (r *ranking) insert(record []byte) (err error) {
 	return err
 }
 
-// compare orders two records by their sort fields. Their encoded values break ties, so that a ranking does not depend on arrival
-// order.
+// compare orders two records by their sort fields. The records' encoded values break ties, so that a ranking does not depend on
+// arrival order.
 func (r *ranking) compare(a, b []byte) (order int, err error) {
 	if r.left, err = elements(r.left[:0], a); err != nil {
 		return 0, err

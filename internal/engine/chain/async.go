@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// Async adds an operator that runs several calls at once, up to the given capacity, and emits their results in the order of its
-// input (rule K18). The operator starts a chain, so it gets whole runs of values even after an operator that emits them one by one.
+// Async adds an operator that runs up to `capacity` calls at once, and emits the results in input order (rule K18). The operator
+// starts a chain. It therefore receives whole runs of values, even if the upstream operator emits values one by one.
 func Async[IN, OUT any](s Input[IN], uid string, capacity int, call func(context.Context, IN) (OUT, error)) *Stream[OUT] {
 	g := s.DataStream().Graph
 	n := g.Add(&Node{UID: uid, Name: "MapAsync: " + uid, StartsChain: true, Opaque: true})
@@ -43,7 +43,7 @@ type asyncCall[IN, OUT any] struct {
 	done   chan struct{}
 }
 
-// asyncStage runs the calls of an Async operator. While it waits for the current value's call, it starts the calls for later
+// asyncStage runs the calls of an Async operator. While waiting for the current value's call, the stage starts the calls for later
 // values. A checkpoint taken during the wait precedes those values, so no call is ever stored.
 type asyncStage[IN, OUT any] struct {
 	unkeyedStage[*asyncCall[IN, OUT]]
@@ -81,7 +81,7 @@ func (a *asyncStage[IN, OUT]) reset() {
 	a.started = 0
 }
 
-// Recovered calls user code outside the goroutine of a task, and turns its panic into an error.
+// Recovered calls user code outside the goroutine of a task, and turns a panic in that code into an error.
 func Recovered[T any](code func() (T, error)) (_ T, err error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -75,7 +75,7 @@ func AttachFunction[IN, OUT, F any](job *Attachment, uid, kind, keyType string, 
 	job.Add(n, op, &holdfastv1.Elsewhere{InputType: in.Name, OutputType: to.Name})
 }
 
-// ArrivedKeys returns the keying of an attached operator, or nil if its input has no keys.
+// ArrivedKeys returns the keying of an attached operator, or nil if the operator's input has no keys.
 func ArrivedKeys[T any](rt *slot.Runtime) *Keying[Arrived[T]] {
 	for _, e := range rt.Inputs() {
 		if e.GetPartitioning() == holdfastv1.Partitioning_PARTITIONING_HASH {

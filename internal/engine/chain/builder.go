@@ -20,7 +20,7 @@ type Builder struct {
 	Shared map[any]any
 }
 
-// Place registers an operator with the task, so that failures in the operator's code can be attributed to it.
+// Place registers an operator with the task, so that failures in the operator's code can be attributed to that operator.
 func (b *Builder) Place(uid string) Place {
 	b.Task.operators = append(b.Task.operators, uid)
 	return Place{b.Task, len(b.Task.operators) - 1}

@@ -24,12 +24,13 @@ type Combining struct {
 	New func() any
 	// Form identifies the windows and the aggregate. An accumulator of another form cannot be merged.
 	Form uint32
-	// Spans is set for session windows. Their combined records also carry the time range that they cover. These records hold only
-	// values that are ahead of the sender's watermark, because late values in one slice may be treated differently from each other.
+	// Spans is set for session windows. A combined record for a session window also carries the time range of the combined values.
+	// Such a record holds only values that are ahead of the sender's watermark, because late values in one slice may be treated
+	// differently from each other.
 	Spans bool
 }
 
-// Combined is the part of a combined record after its first value.
+// Combined holds the part of a combined record that follows the record's first value.
 type Combined struct {
 	Form uint32
 	// Others is the number of values that the record represents, not counting the first.
@@ -76,8 +77,8 @@ func (t *Task) noteCombined(head *Node, b []byte) error {
 	return nil
 }
 
-// TakeCombined returns the other values that the current record stands for, and counts them as the operator's input. It returns nil
-// for an ordinary record.
+// TakeCombined returns the other values that the current record stands for, and counts those values as the operator's input. It
+// returns nil for an ordinary record.
 func (op *Operator) TakeCombined() *Combined {
 	t := op.Task
 	if t.Record >= len(t.combined) || t.combined[t.Record].Others == 0 || op.counts != 0 { // the counts of the head come first
@@ -88,8 +89,8 @@ func (op *Operator) TakeCombined() *Combined {
 	return c
 }
 
-// combiningStage sends values to other subtasks, combining them where possible. It keeps nothing from one call of `process` to the
-// next, so no barrier or watermark ever overtakes a value.
+// combiningStage sends values to other subtasks, combining them where possible. The stage keeps nothing from one call of `process`
+// to the next, so no barrier or watermark ever overtakes a value.
 type combiningStage[T any] struct {
 	unkeyedStage[T]
 	here     Place
@@ -100,7 +101,7 @@ type combiningStage[T any] struct {
 	send     func(v T, more *Combined) error
 
 	groups []group[T]
-	// `places` maps the hash of a key and a time slice to the index of their group.
+	// `places` maps the hash of a key and a time slice to the index of the group for that key and slice.
 	places map[uint64]int
 	seed   maphash.Seed
 	keys   []byte

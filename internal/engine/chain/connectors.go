@@ -18,7 +18,7 @@ import (
 // ProgramConnector is the connector of a sink whose committed output goes back to the program.
 const ProgramConnector = "program"
 
-// keyProperty names the key columns of a sink that upserts, whatever its connector.
+// keyProperty names the key columns of a sink that upserts, regardless of the sink's connector.
 const keyProperty = "key"
 
 // ConnectorSink is a sink that a node-side connector writes with exactly-once delivery.
@@ -75,7 +75,7 @@ func (n *Node) hasSourceState() bool {
 }
 
 // ImpliesCheckpoints reports whether one of the job's sources or sinks turns checkpoints on, even if the program does not enable
-// them.
+// checkpoints.
 func (g *Graph) ImpliesCheckpoints() bool {
 	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
 	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasSourceState() || isConnectorSink(n.SinkConnector()) }) ||

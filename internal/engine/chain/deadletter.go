@@ -50,8 +50,8 @@ func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, err
 // action.
 func (l deadLetters) has(owner string) bool { return l[letterRoute{owner: owner}] != nil }
 
-// `put` writes a dead letter. If the value failed in a subtask other than the one that read it, `put` reads the source record
-// again. If that record is gone, `put` writes the failed value instead.
+// `put` writes a dead letter. If the value failed in a subtask other than the one that read the source record, `put` reads the
+// source record again. If that record is gone, `put` writes the failed value instead.
 func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job, fanOut string) error {
 	r, original := failed.Record, !failed.Moved()
 	if !original {
@@ -100,8 +100,8 @@ func fanOutBefore(n *Node, seen map[*Node]bool) string {
 	return ""
 }
 
-// newDeadLetter returns a record as it was read, with headers that say where and why it failed. If the record was itself read from
-// a dead-letter topic, the new headers replace the old ones.
+// newDeadLetter returns a record as it was read, with headers that say where and why the record failed. If the record was itself
+// read from a dead-letter topic, the new headers replace the old ones.
 func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.Record {
 	out := &sink.Record{Key: r.Key, Value: r.Value}
 	if r.TimestampMillis > 0 {

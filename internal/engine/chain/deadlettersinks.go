@@ -54,8 +54,8 @@ func (g *Graph) AddDeadLetters() error {
 	return nil
 }
 
-// mayRunIn reports whether any code of operator n, even just its key selector, may run in the chain that begins with the given
-// head. `longest` maps each operator to the head of the longest chain that can contain it.
+// mayRunIn reports whether any code of operator n, even just the key selector, may run in the chain that begins with the given
+// head. `longest` maps each operator to the head of the longest chain that can contain that operator.
 func mayRunIn(n, head *Node, longest map[*Node]*Node) bool {
 	before := map[string]bool{}
 	n.AddBefore(before)

@@ -16,7 +16,7 @@ type Output[T any] struct {
 	consumers []consumer[T]
 	// Serializer is nil if the codec is derived from T.
 	Serializer Serializer[T]
-	// assigner computes a timestamp from each value. If it is nil, values keep their timestamps.
+	// assigner computes a timestamp from each value. If assigner is nil, values keep their timestamps.
 	assigner func(T, int64) int64
 	// side is set for a side output.
 	side bool
@@ -46,7 +46,7 @@ type Edge struct {
 	// Table is set if the edge carries the table of a join.
 	Table bool
 	// `side` is set if the edge carries a side output. `provisional` is set if the edge's values can be provisional. `stamped` is
-	// set if the receiving operator, or one downstream of it, needs the values' stamps.
+	// set if the receiving operator, or an operator further downstream, needs the values' stamps.
 	side, provisional, stamped bool
 	// Receive builds the function that receives the edge's records from other subtasks. `check` reports whether the record type can
 	// be sent.
@@ -138,8 +138,8 @@ func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 	}
 }
 
-// Connect builds the downstream operators, and returns the function that passes a value to all of them. `direct` is set if the
-// output comes after a stage.
+// Connect builds the downstream operators, and returns the function that passes a value to all those operators. `direct` is set if
+// the output comes after a stage.
 func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
 	var outs []func(T) error
 	var chained []*Node

@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Elsewhere adds an operator that another program runs. The caller sets its states.
+// Elsewhere adds an operator that another program runs. The caller sets the operator's states.
 func Elsewhere[IN, OUT any](s Input[IN], uid string, in *PortableCodec[IN], out *PortableCodec[OUT]) *Stream[OUT] {
 	env := s.DataStream().Graph
 	n := env.Add(&Node{UID: uid, Name: "Elsewhere: " + uid, FansOut: true, Elsewhere: &holdfastv1.Elsewhere{InputType: in.Name, OutputType: out.Name}})
@@ -30,8 +30,8 @@ func Elsewhere[IN, OUT any](s Input[IN], uid string, in *PortableCodec[IN], out 
 			}
 		}
 	}
-	// The other program can neither compute this program's keys nor choose its subtasks, so an operator of this program receives all
-	// results first.
+	// The other program can neither compute this program's keys nor choose among this program's subtasks, so an operator of this
+	// program receives all results first.
 	back := StreamOf[OUT](env, n)
 	back.Parts[0].out.Serializer = out
 	taken := Transform(back, uid+"-output", "Map", struct{}{}, func(_ struct{}, emit Emitter[OUT], here Place) func(OUT) error {

@@ -7,8 +7,8 @@ import (
 )
 
 // A node runs individual operators of a job that a program has submitted itself. The node's graph contains placeholders for the
-// neighbouring operators, and the placeholders never run. Only the program knows which of its edges need stamps, so all of these
-// edges carry stamps.
+// neighbouring operators, and the placeholders never run. Only the program knows which edges need stamps, so all of these edges
+// carry stamps.
 
 // ForeignInputs returns a stream with one part for each input of an operator in a job's specification.
 func ForeignInputs[T any](g *Graph, o *holdfastv1.Operator, serializer Serializer[T]) *Stream[T] {
@@ -19,7 +19,7 @@ func ForeignInputs[T any](g *Graph, o *holdfastv1.Operator, serializer Serialize
 	return all.Returns(serializer)
 }
 
-// ConnectForeign connects the output of operator o, which reads from ForeignInputs, to its consumers in `job`.
+// ConnectForeign connects the output of operator o to the consumers that `job` lists for o. Operator o reads from ForeignInputs.
 func ConnectForeign[T any](s *Stream[T], o *holdfastv1.Operator, job []*holdfastv1.Operator) {
 	n, out := s.Node, s.Out()
 	n.lag = int64(min(o.GetDefinition().GetDataTimeLagMs(), mostLag))
@@ -51,7 +51,7 @@ func notHere[T any](n *Node) opener[T] {
 	}
 }
 
-// withSentKey wraps the input of an operator so that each value gets the key that its sender has computed.
+// withSentKey wraps the input of an operator so that each value gets the key that the sending subtask has computed.
 func withSentKey[T any](t *Task, by *Keying[T], take func(T) error) func(T) error {
 	if by == nil || by.WithKey == nil {
 		return take

@@ -37,7 +37,7 @@ func Operate[IN, OUT, F any](s Input[IN], uid, kind string, fn F, bind func(F, E
 	return out
 }
 
-// DeclareStates learns the states of a function by opening a copy of it.
+// DeclareStates finds out which states fn declares, by opening a copy of fn.
 func DeclareStates[F any](op *Operator, fn F) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -58,7 +58,7 @@ func build[IN, OUT, F any](b *Builder, direct bool, out *Output[OUT], by *Keying
 	if err := b.Open(op, fn); err != nil {
 		return nil, err
 	}
-	// The operators after a stage run while records are processed, not while they are collected.
+	// The operators after a stage run while records are processed, not while records are collected.
 	own := by == nil && !direct && op.stateful(fn)
 	later := direct || own || by != nil
 	emit, err := out.Connect(b, later)

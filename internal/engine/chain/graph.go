@@ -11,11 +11,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Graph is a job while a program builds it: its operators, the edges between them, and the settings that shape its chains.
+// Graph represents a job that a program is building. It holds the operators, the edges between operators, and the settings that
+// shape the chains.
 type Graph struct {
 	// Nodes lists the operators in topological order: each comes after its inputs.
 	Nodes []*Node
-	// Problems are the mistakes found while the job was built. They are reported when it is executed.
+	// Problems are the mistakes found while the job was built. These mistakes are reported when the job is executed.
 	Problems []error
 	// Parallelism and MaxParallel apply to the operators that set none of their own.
 	Parallelism, MaxParallel int

@@ -15,7 +15,7 @@ import (
 // Guard lets records fail without ending the attempt, if the job's error actions allow that.
 //
 // Failures are handled per unit. A unit is a record, a timer, a window's result or a join's pair, together with all its effects in
-// the chain. Units nest, and a failure undoes the innermost one.
+// the chain. Units nest, and a failure undoes the innermost unit.
 type Guard struct {
 	task     *Task
 	policies policies
@@ -26,14 +26,15 @@ type Guard struct {
 	// no such operator.
 	fanOut string
 
-	// `failed` holds the failed records of the run. Some of them failed during collection, before their turn to be processed.
+	// `failed` holds the failed records of the run. Some of these records failed during collection, before their turn to be
+	// processed.
 	failed map[int]*slot.RecordError
 	// marks[:depth] record where the open units began, and the remaining marks are kept for reuse. `undo` holds the functions that
 	// revert changes to operator state.
 	marks []*Mark
 	depth int
 	undo  []func()
-	// Fatal is the failure that ends the attempt. Enclosing units pass it on unchanged.
+	// Fatal is the failure that ends the attempt. Enclosing units pass this failure on unchanged.
 	Fatal error
 
 	Tally               tally
@@ -306,8 +307,8 @@ func (g *Guard) end(err error) error {
 	return err
 }
 
-// SetAside counts a failed unit and writes its dead letter. It returns an error if the unit's action is to fail, or if too many
-// units have failed.
+// SetAside counts a failed unit and writes its dead letter. SetAside returns an error if the unit's action is to fail, or if too
+// many units have failed.
 func (g *Guard) SetAside(failed *slot.RecordError) error {
 	action, owner := g.policies.of(failed.Operator, failed.Err)
 	if errors.Is(failed.Err, ErrEndedAttempts) { // the cluster decides this from the job's action

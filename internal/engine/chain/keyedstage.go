@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// keyedStage runs a function with keyed state. At the head of a chain, it collects a whole run of records first, so that the state
-// of all their keys can be fetched in one request. After another stage, it processes each value immediately.
+// keyedStage runs a function with keyed state. At the head of a chain, the stage collects a whole run of records first, so that the
+// state of all keys in the run can be fetched in one request. After another stage, a keyedStage processes each value immediately.
 type keyedStage[IN any] struct {
 	op     *Operator
 	task   *Task
@@ -33,8 +33,8 @@ type keyedStage[IN any] struct {
 // warmValues is the number of values whose entries are loaded into the CPU cache at a time.
 const warmValues = 64
 
-// WarmAhead loads the entries of the next values into the processor's cache together. Call it for each value i in order. `width` is
-// the number of entries per value.
+// WarmAhead loads the entries of the next values into the processor's cache together. Call WarmAhead for each value i in order.
+// `width` is the number of entries per value.
 func WarmAhead(entries []workingcopy.Entry, i, width int) uint32 {
 	if i%warmValues != 0 {
 		return 0
@@ -264,7 +264,7 @@ func keyedInput[IN any](b *Builder, direct bool, op *Operator, by *Keying[IN], h
 	return stage.collect
 }
 
-// Ahead names the map entry that a value will need, so that it can be prefetched.
+// Ahead names the map entry that a value will need, so that the entry can be prefetched.
 type Ahead struct {
 	State int
 	Entry func(v any) (key string, ok bool)

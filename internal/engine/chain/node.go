@@ -14,7 +14,7 @@ type Node struct {
 	Order  int
 	Inputs []Edge
 
-	// At most one of these four is set. An operator without any of them is a function that this program runs.
+	// At most one of these four is set. An operator without any of the four is a function that this program runs.
 	Source    *Source
 	Sink      *Sink
 	BuiltIn   *BuiltIn
@@ -22,7 +22,8 @@ type Node struct {
 
 	// States are the states of an operator that runs elsewhere.
 	States []*holdfastv1.StateDescriptor
-	// Plan opens a copy of the operator's function to learn its states. Plan is nil if there is no function.
+	// Plan opens a copy of the operator's function to find out which states the function declares. Plan is nil if there is no
+	// function.
 	Plan func(op *Operator) error
 	// Attached is set if the operator runs here for another program's job.
 	Attached bool

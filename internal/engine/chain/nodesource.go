@@ -23,7 +23,7 @@ type kafkaForNodes interface {
 
 // connectorForNodes is a source that only nodes can read (S27).
 type connectorForNodes interface {
-	// ForNodes describes the source for a program that decodes its rows into the given type.
+	// ForNodes describes the source for a program that decodes the source's rows into the given type.
 	ForNodes(row reflect.Type) *simplev1.ConnectorSource
 }
 
@@ -40,8 +40,8 @@ const UnreadableMark = 0xff
 type NodeSource struct {
 	node *Node
 	row  reflect.Type
-	// `listed` is set if each value arrives in a list together with its headers. `rows` is set if the node decodes the values into
-	// rows.
+	// `listed` is set if each value arrives in a list together with the record's headers. `rows` is set if the node decodes the
+	// values into rows.
 	listed, rows bool
 	// `assign` deserializes a record and calls the source's timestamp assigner.
 	assign func(source.Record) (int64, error)
@@ -88,7 +88,7 @@ func (s *NodeSource) ReadableHere() bool {
 }
 
 // Timestamp returns the timestamp that the program assigns to a record from the node. ok is false if user code fails. The code will
-// then fail again when the record reaches its subtask.
+// then fail again when the record reaches the subtask that processes it.
 func (s *NodeSource) Timestamp(r source.Record) (ms int64, ok bool) {
 	defer func() { _ = recover() }()
 	err := s.unpack(&r)
@@ -99,7 +99,7 @@ func (s *NodeSource) Timestamp(r source.Record) (ms int64, ok bool) {
 }
 
 // fromNodes adds the operator that receives and deserializes the records of a source on the nodes. The program's settings for the
-// stream apply to the source, and this operator inherits them.
+// stream apply to the source, and this operator inherits those settings.
 func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T, error)) *Stream[T] {
 	n := env.Add(&Node{UID: src.UID + "-records", Name: "Records: " + src.UID, StartsChain: true, Ends: true, Single: true})
 	s, remote := StreamOf[T](env, n), src.Source.OnNodes
@@ -135,7 +135,7 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 	return s
 }
 
-// unpack converts a record from the form in which the node sent it to the source's original record. If `unpack` returns a
+// unpack converts a record that the node has sent back into the source's original record. If `unpack` returns a
 // *source.UnreadableError, the record's value is the input that the node could not read.
 func (s *NodeSource) unpack(r *source.Record) (err error) {
 	var headers []source.Header

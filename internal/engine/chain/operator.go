@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Operator is an operator in one attempt. While the job is planned, its Runtime is nil.
+// Operator is an operator in one attempt. While the job is planned, the Runtime field is nil.
 type Operator struct {
 	graph   *Graph
 	jobName string
@@ -31,10 +31,10 @@ type Operator struct {
 	Current []workingcopy.Entry
 	// Key is the encoded current key, if Timed is set.
 	Key []byte
-	// Ahead lists the map entries that records will need, so that they can be prefetched.
+	// Ahead lists the map entries that records will need, so that those entries can be prefetched.
 	Ahead []Ahead
-	// `sides` lists the side outputs that the function has opened. sideError holds the failure of an operator downstream of one of
-	// them.
+	// `sides` lists the side outputs that the function has opened. sideError holds the failure of an operator downstream of a side
+	// output.
 	sides     []sideOutput
 	sideError error
 	// Timed is set if the function has asked for its TimerService, and Fires is set if the function has OnTimer.
@@ -121,7 +121,7 @@ func CloseFunction(fn any) error {
 	return nil
 }
 
-// Copy returns a shallow copy of fn if it points to a struct, and otherwise fn itself. Attempts run concurrently, and each needs
+// Copy returns a shallow copy of fn if fn points to a struct, and otherwise fn itself. Attempts run concurrently, and each needs
 // its own fields.
 func Copy[F any](fn F) F {
 	v := reflect.ValueOf(fn)

@@ -31,7 +31,7 @@ func (g *Graph) ParallelismOf(n *Node) int {
 	if n.Leads {
 		return cmp.Or(n.Parallelism, g.parallelismBehind(n))
 	}
-	return cmp.Or(n.Parallelism, max(g.Parallelism, 1)) // with AutoParallelism it begins at 1
+	return cmp.Or(n.Parallelism, max(g.Parallelism, 1)) // with AutoParallelism, the parallelism begins at 1
 }
 
 // isAuto reports whether the cluster chooses the parallelism of an operator.

@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// Placement checks that all records of a key come from one partition, as KeyByCoPartitioned requires (protocol 4.9). It only sees
-// keys that are new to the working copy, so other records cost nothing.
+// Placement checks that all records of a key come from one partition, as KeyByCoPartitioned requires (protocol 4.9). Placement only
+// sees keys that are new to the working copy, so other records cost nothing.
 type Placement struct {
 	table *workingcopy.Table
-	// hashes lists the hash functions that standard producers use to assign keys to partitions. It is empty if the source has
+	// hashes lists the hash functions that standard producers use to assign keys to partitions. The list is empty if the source has
 	// several topics, or if the producers use a custom partitioner.
 	hashes     []source.KeyHash
 	partitions uint32
@@ -26,8 +26,8 @@ type Placement struct {
 	only   []string
 }
 
-// `impossible` is the threshold for ruling out a coincidence. Once Placement.chance falls below it, the producers are assumed to
-// use a standard hash function.
+// `impossible` is the threshold for ruling out a coincidence. Once Placement.chance falls below this threshold, the producers are
+// assumed to use a standard hash function.
 const impossible = 1e-6
 
 // NewPlacement returns a Placement, or nil if there is nothing to check.

@@ -7,8 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file works out from the graph where results can be provisional, and which operators handle their withdrawals (rules U1 and
-// U6 of docs/model/README.md).
+// This file works out from the graph where results can be provisional, and which operators handle the withdrawals of such results
+// (rules U1 and U6 of docs/model/README.md).
 
 // mostLag is the largest lag that an operator's data time can have, in ms. The summed allowed lateness of several operators is
 // capped at this value.
@@ -59,8 +59,8 @@ func (n *Node) emitsProvisional(side bool) bool {
 	return slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.provisional && n.passesOn(&in) })
 }
 
-// dropsStamps reports whether the operator must remove the stamps from an output, because its input can be provisional but the
-// output cannot. `side` selects the side outputs instead of the main output.
+// dropsStamps reports whether the operator must remove the stamps from an output, because the operator's input can be provisional
+// but the output cannot. `side` selects the side outputs instead of the main output.
 func (n *Node) dropsStamps(side bool) bool {
 	return n.HasProvisionalInput() && !n.emitsProvisional(side)
 }
@@ -134,7 +134,7 @@ func (n *Node) keyGroups() int {
 func (g *Graph) ownLag(n *Node) int64 {
 	lag := int64(min(n.Definition().GetAllowedLatenessMs(), mostLag))
 	if n.Definition().GetWindows().GetGapMs() > 0 && n.closesByEventTime() && (!g.StrictTime || n.HasProvisionalInput()) {
-		lag++ // a value that comes right after a session's last millisecond still joins it
+		lag++ // a value right after a session's last millisecond still joins the session
 	}
 	return lag
 }
@@ -142,8 +142,9 @@ func (g *Graph) ownLag(n *Node) int64 {
 // OwnLag returns how long the operator may still change a result after data time has passed that result, in ms.
 func (op *Operator) OwnLag() int64 { return op.graph.ownLag(op.Node) }
 
-// routeWithdrawals marks the edges that must carry stamps because a downstream operator needs them. That includes count windows and
-// processing-time windows, which use stamps to tell a new result from a revision that has passed through a keyed function.
+// routeWithdrawals marks the edges that must carry stamps because a downstream operator needs the stamps. Such operators include
+// count windows and processing-time windows, which use stamps to tell a new result from a revision that has passed through a keyed
+// function.
 func (g *Graph) routeWithdrawals() {
 	needed := map[*Node]bool{}
 	for _, n := range slices.Backward(g.Nodes) {

@@ -1,8 +1,8 @@
 package chain
 
 // Scheduler decides when the operators of a task run, and replaces the stages of this package. Package rounds implements it for
-// programs in the simple mode. In its methods, the `call` parameter and the result are both a func(T) error that receives the
-// values of a stream.
+// programs in the simple mode. In the Scheduler's methods, the `call` parameter and the result are both a func(T) error that
+// receives the values of a stream.
 type Scheduler interface {
 	// UnkeyedInput wraps the input of a sink or of an edge to other subtasks.
 	UnkeyedInput(call any) any

@@ -61,7 +61,7 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 	})
 }
 
-// Serialized adds an operator that serializes values for the sink with the given uid, each into a sink.Batch of its own. The
+// Serialized adds an operator that serializes each value into a separate sink.Batch, for the sink with the given uid. The
 // operator's failures are attributed to the sink.
 func Serialized[T any](s *Stream[T], sinkUID string, serialize func(T, *sink.Record) error) *Stream[[]byte] {
 	n := s.Graph.Add(&Node{UID: sinkUID + "-rows", Name: "Serialize: " + sinkUID, Ends: true})
@@ -152,7 +152,7 @@ func (b *Builder) openWriter(uid string, sk sink.Sink, properties map[string]str
 	return w, nil
 }
 
-// namedSink adds the name of a sink to its errors.
+// namedSink adds the name of a sink to the sink's errors.
 type namedSink struct {
 	sink.Writer
 	uid string

@@ -29,7 +29,7 @@ type Source struct {
 	IsTable bool
 }
 
-// AddSource appends an operator that reads from a connector to the graph, and returns it.
+// AddSource adds a source operator for the given connector to the graph, and returns the operator.
 func (g *Graph) AddSource(uid string, connector source.Source) *Node {
 	return g.Add(&Node{UID: uid, Name: "Source: " + uid, Source: &Source{Connector: connector}})
 }

@@ -36,7 +36,8 @@ func (g *Graph) CheckGraph() []error {
 	return slices.Concat(problems, g.checkAssigners(), g.checkOnNodes(), []error{g.checkCrossing()})
 }
 
-// DescribeOperator describes a node for the job's specification. It opens the node's function to learn its states.
+// DescribeOperator describes a node for the job's specification. The node's function is opened to find out which states it
+// declares.
 func (g *Graph) DescribeOperator(jobName string, n *Node) (*holdfastv1.Operator, error) {
 	op := &holdfastv1.Operator{
 		Uid: n.UID, Name: n.Name, NewChain: n.apart(), Parallelism: uint32(g.ParallelismOf(n)), MaxParallelism: uint32(cmp.Or(n.MaxParallel, g.MaxParallel)),

@@ -75,7 +75,7 @@ func (op *Operator) Declare(d *holdfastv1.StateDescriptor, rules *workingcopy.Ru
 	return len(op.States) - 1, nil
 }
 
-// Known returns the current key's entry in a state, and fetches its value if necessary.
+// Known returns the current key's entry in a state, and fetches the entry's value if necessary.
 func (op *Operator) Known(index int) (workingcopy.Entry, error) {
 	e, err := op.Entry(index)
 	if err != nil || e.Known() {
@@ -85,8 +85,8 @@ func (op *Operator) Known(index int) (workingcopy.Entry, error) {
 	return e, op.Runtime.Fetch()
 }
 
-// Growing returns the current key's entry in a list or map that is about to grow. It fetches the value only if the size must be
-// checked right away, in order to identify the record that makes the value too large.
+// Growing returns the current key's entry in a list or map that is about to grow. Growing fetches the value only if the size must
+// be checked right away, in order to identify the record that makes the value too large.
 func (op *Operator) Growing(index int) (workingcopy.Entry, error) {
 	if op.Runtime != nil && (op.guard != nil || op.Runtime.LooksAtSizes()) && !op.Runtime.Divides() {
 		return op.Known(index)
@@ -143,14 +143,14 @@ func (op *Operator) Usable() error {
 	return op.Runtime.Err()
 }
 
-// `stateful` reports whether fn has operator states or a SnapshotState method, so that a checkpoint needs more from fn than its
+// `stateful` reports whether fn has operator states or a SnapshotState method, so that a checkpoint needs more from fn than just
 // keyed state.
 func (op *Operator) stateful(fn any) bool {
 	_, hook := fn.(checkpointed)
 	return hook || len(op.operatorStates) > 0
 }
 
-// Snapshot calls SnapshotState if fn has it, and returns the operator states. Later changes do not affect the result.
+// Snapshot calls SnapshotState if fn has that method, and returns the operator states. Later changes do not affect the result.
 func (op *Operator) Snapshot(checkpoint uint64, fn any) ([]*holdfastv1.OperatorState, error) {
 	if c, ok := fn.(checkpointed); ok {
 		if err := c.SnapshotState(checkpoint); err != nil {

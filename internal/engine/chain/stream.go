@@ -48,10 +48,9 @@ type Keying[T any] struct {
 	Encode       func(dst []byte, v T) []byte
 	Partitioning holdfastv1.Partitioning
 	KeyType      string
-	// ByOrigin is set instead of Encode if provisional values are partitioned by their origin, and all other values by their
-	// sender.
+	// ByOrigin is set instead of Encode if provisional values are partitioned by origin, and all other values by sender.
 	ByOrigin bool
-	// WithKey is set if only the sender can compute keys. It returns a received value together with its key.
+	// WithKey is set if only the sender can compute keys. The function attaches the sender's key to a received value.
 	WithKey func(v T, key []byte) T
 }
 

@@ -40,7 +40,7 @@ type OutputTime struct {
 	Label *slot.Label
 }
 
-// TimerService gives a function the current time and sets its timers. holdfast.TimerService documents the rules.
+// TimerService gives a function the current time and sets the function's timers. holdfast.TimerService documents the rules.
 type TimerService struct {
 	op   *Operator
 	name string

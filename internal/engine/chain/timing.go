@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// Timing holds an operator's watermark in one attempt, and its timers if it has any.
+// Timing holds an operator's watermark and timers, if any, in one attempt.
 type Timing struct {
 	slot.Timed
 	Op   *Operator
@@ -44,8 +44,8 @@ var (
 	errNoSecondInput  = errors.New("a stored record waits for a timer on a second keyed input, but the function does not have that input any more")
 )
 
-// keepTime sets up the watermark and the timers of an operator, if its function has asked for them. `call` handles a timer, and is
-// nil if the operator's function has no OnTimer.
+// keepTime sets up the watermark and the timers of an operator, if the operator's function has asked for its TimerService. `call`
+// handles a timer, and is nil if the operator's function has no OnTimer.
 func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error {
 	if !op.Timed {
 		return nil
@@ -139,7 +139,7 @@ func (t *Timing) lookUp(timers []workingcopy.Timer) error {
 	return nil
 }
 
-// findEntries finds the state entries of the key in t.keys. Usually lookUp has already found them, and they are the next ones in
+// findEntries finds the state entries of the key in t.keys. Usually lookUp has already found those entries, and they come next in
 // t.found.
 func (t *Timing) findEntries(group uint32) {
 	width := len(t.Op.Tables)

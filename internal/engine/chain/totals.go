@@ -36,11 +36,12 @@ type Counts struct {
 	Ended int
 	// `withdrawals` counts the records that are withdrawals.
 	withdrawals uint64
-	// `senders` maps each operator of another chain whose key selector runs in this chain to the operator that produces its input.
+	// `senders` covers the operators of other chains whose key selectors run in this chain. It maps each such operator to the
+	// operator in this chain that sends the values.
 	senders map[string]string
 }
 
-// countedOperator is an operator of the chain, with the index at which its counts begin.
+// countedOperator is an operator of the chain, with the index at which the operator's counts begin.
 type countedOperator struct {
 	node  *Node
 	index int
@@ -53,7 +54,7 @@ type countedOutput struct {
 	to    []*Node
 	index int
 	// `early` holds the record index of each value that was emitted while the run was being collected. Collection can run ahead of
-	// a checkpoint's cut, so such a value is counted only once its record has been fully processed.
+	// a checkpoint's cut, so such a value is counted only once the record that it came from has been fully processed.
 	early []int
 }
 

@@ -13,14 +13,16 @@ import (
 // work.
 type Letter map[string]any
 
-// HasUnits reports whether a unit can fail on its own. If not, a caller may run its code directly, and save the allocations for RunUnit.
+// HasUnits reports whether a unit can fail on its own. If not, a caller may run the unit's code directly, and save the allocations
+// for RunUnit.
 func (op *Operator) HasUnits() bool {
 	t := op.Task
 	return t.Guard != nil && (t.Scheduler == nil || t.Scheduler.IsolatesUnits())
 }
 
 // RunUnit runs `code` for one result of a window or one pair of a join, so that this unit can fail without failing the record or
-// timer that caused it. The function `describe` is called after a failure. The result `done` is false if the unit was set aside.
+// timer that caused the unit. The function `describe` is called after a failure. The result `done` is false if the unit was set
+// aside.
 func (op *Operator) RunUnit(code func() error, describe func() (unit, where string, l Letter)) (done bool, _ error) {
 	t := op.Task
 	if !op.HasUnits() {

@@ -2,9 +2,9 @@ package chain
 
 import "slices"
 
-// unkeyedStage is the stage for operators that have side effects but no keys: functions with operator state, and sinks. It buffers
-// values while a batch is collected, and then processes them record by record, so that a checkpoint can cut between any two
-// records.
+// unkeyedStage is the stage for operators that have side effects but no keys: functions with operator state, and sinks. The stage
+// buffers values while a batch is collected, and then processes those values record by record, so that a checkpoint can cut between
+// any two records.
 type unkeyedStage[T any] struct {
 	task    *Task
 	call    func(v T) error

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// Waiting tracks the event timers of a user's function, and stores the records that wait for those timers (rule 15.12). Its methods
-// apply to the current key. Package waiting implements it.
+// Waiting tracks the event timers of a user's function, and stores the records that wait for those timers (rule 15.12). The methods
+// apply to the current key. Package waiting implements this interface.
 type Waiting interface {
 	// AddTimer notes that an event timer is set.
 	AddTimer(time int64, name string) error
@@ -23,14 +23,14 @@ type Waiting interface {
 	Fits(valueBytes int) bool
 	// Hold stores a record.
 	Hold(r WaitingRecord) error
-	// Take removes and returns the first waiting record, if no timer blocks that record and it belongs to the given input.
+	// Take removes and returns the first waiting record, if that record belongs to the given input and is not blocked by a timer.
 	// Otherwise Take returns nil.
 	Take(argument int) (*WaitingRecord, error)
 	// Wake sets ReleaseTimer if a waiting record is ready to be released.
 	Wake() error
 	// Earliest returns the time of the first record.
 	Earliest() (time int64, found bool)
-	// Overtakes notifies the user that a record cannot wait for its timers. `why` gives the reason.
+	// Overtakes notifies the user that a record cannot wait for the timers that precede it. `why` gives the reason.
 	Overtakes(why string)
 }
 
@@ -41,7 +41,7 @@ type WaitingRecord struct {
 	Number   uint64
 	Argument int
 	Revision bool
-	// Forced is set if the record is released before its turn, because the state has no room or its time is wrong.
+	// Forced is set if the record is released before its turn, because the state has no room or the record's timestamp is wrong.
 	Forced bool
 	Value  []byte
 }
@@ -61,8 +61,8 @@ func (r *WaitingRecord) Name(op *Operator, key []byte, value any, e *slot.Record
 }
 
 const (
-	// ReleaseTimer is the name of an internal event timer, which is set to the time slot.Earliest. When it fires, the waiting
-	// records that no timer blocks any more are passed to the function.
+	// ReleaseTimer is the name of an internal event timer, which is set to the time slot.Earliest. When this timer fires, the
+	// waiting records that no timer blocks any more are passed to the function.
 	ReleaseTimer = "$release"
 	// AnyArgument lets Waiting.Take return a record of either input.
 	AnyArgument = -1
@@ -76,8 +76,8 @@ func IsRelease(timer workingcopy.Timer, domain slot.Domain) bool {
 	return domain == slot.EventTime && timer.Time() == slot.Earliest && FiringOf(timer, domain).Timer.Name == ReleaseTimer
 }
 
-// OpenWaiting declares the state that holds waiting records, if the operator is a user's function with timers. Call it once the
-// function is open.
+// OpenWaiting declares the state that holds waiting records, if the operator is a user's function with timers. Call OpenWaiting
+// once the function is open.
 func (op *Operator) OpenWaiting() (err error) {
 	if !op.Timed || !op.Fires || !op.Keyed || op.BuiltIn || !op.KnowsWithdrawals() || op.graph.OpenWaiting == nil {
 		return nil
@@ -147,8 +147,8 @@ func letWait[IN any](op *Operator, argument int, call func(IN) error) func(IN) e
 	}
 }
 
-// `release` passes the current key's waiting records to the function, until it reaches one that a timer blocks. Each record is a
-// separate unit.
+// `release` passes the current key's waiting records to the function, and stops at the first record that a timer blocks. Each
+// record is a separate unit.
 func (t *Timing) release() error {
 	if t.Op.Waiting == nil { // the state has been dropped
 		return nil

@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Withdrawal retracts all results of an origin up to a version (rule U2). It runs no user code, and follows every path that those
-// results can take.
+// Withdrawal retracts all results of an origin up to a version (rule U2). A withdrawal runs no user code, and follows every path
+// that those results can take.
 type Withdrawal struct {
 	stamp.Stamp
 	// Time is the timestamp of the results.
@@ -23,7 +23,8 @@ type Withdrawal struct {
 type withdrawalRoutes struct {
 	from   map[*Node][]route
 	takers map[*Node]func(Withdrawal) error
-	// `waiting` holds the withdrawals of the current round. They wait because the values that they retract may still be in queues.
+	// `waiting` holds the withdrawals of the current round. These withdrawals must wait because the retracted values may still be
+	// in queues.
 	waiting []waitingWithdrawal
 }
 
@@ -116,7 +117,8 @@ func (t *Task) EndRound(failed bool) error {
 }
 
 // TakeWithdrawals handles the withdrawals among the completed records [from, to) of the run. A withdrawal may be handled later than
-// its position in the stream, because it does not affect newer versions. It must be handled before the next cut or watermark.
+// its position in the stream, because withdrawals do not affect newer versions. But each withdrawal must be handled before the next
+// cut or watermark.
 func (t *Task) TakeWithdrawals(from, to int) error {
 	for i := from; t.Run.HasWithdrawals() && i < to; i++ {
 		if !t.Run.IsWithdrawal(i) {
@@ -131,8 +133,8 @@ func (t *Task) TakeWithdrawals(from, to int) error {
 	return nil
 }
 
-// `unstamping` wraps the output of an operator that cannot withdraw its values, and removes their stamps. The values stay marked as
-// revisions.
+// `unstamping` wraps the output of an operator that cannot withdraw its values, and removes the values' stamps. The values stay
+// marked as revisions.
 func unstamping[T any](t *Task, emit func(T) error) func(T) error {
 	return func(v T) error {
 		label := t.Label()

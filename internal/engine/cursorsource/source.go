@@ -22,13 +22,13 @@ type Page struct {
 	// Cursor is empty if the cursor has not moved.
 	Cursor []byte
 	End    bool
-	// Wait is the minimum time until the next read. If it is 0, the reader pauses only after an empty page.
+	// Wait is the minimum time until the next read. If Wait is 0, the reader pauses only after an empty page.
 	Wait time.Duration
 }
 
 // Pages reads the splits of one attempt, one call at a time.
 type Pages interface {
-	// Read passes the records after `cursor` to `add`, which copies them. `limit` is a hint, which Read may exceed.
+	// Read passes the records after `cursor` to `add`, which copies the bytes. `limit` is a hint, which Read may exceed.
 	Read(ctx context.Context, split string, cursor []byte, limit int, add func(value []byte, timestamp int64)) (Page, error)
 	Close() error
 }
@@ -36,7 +36,7 @@ type Pages interface {
 // Source implements source.Stateful.
 type Source struct {
 	UID string
-	// Discovery is how often Splits is called again. If it is 0, the source ends when all its splits have ended.
+	// Discovery is how often Splits is called again. If Discovery is 0, the source ends when all its splits have ended.
 	Discovery time.Duration
 	Splits    func(context.Context) ([]string, error)
 	OpenPages func(source.OpenOptions) (Pages, error)

@@ -24,7 +24,8 @@ type Codec[T any] struct {
 // Delimited reports whether the encoding is self-delimiting, so that other bytes may follow a value.
 func (c *Codec[T]) Delimited() bool { return c.first != nil }
 
-// DecodeFirst is like Decode, but if the codec is delimited it allows more bytes after the value, and returns them.
+// DecodeFirst is like Decode, but if the codec is delimited, more bytes may follow the value. DecodeFirst returns those bytes as
+// `rest`.
 func (c *Codec[T]) DecodeFirst(b []byte) (v T, rest []byte, err error) {
 	if c.first != nil {
 		return c.first(b)
@@ -200,7 +201,7 @@ func (r *reader) varint() int64 {
 	return v
 }
 
-// `bytes` reads a byte string. The result points into the message, so the caller must copy it.
+// `bytes` reads a byte string. The result points into the message, so the caller must copy the result.
 func (r *reader) bytes() []byte {
 	n := r.uvarint()
 	if n > uint64(len(r.b)) {

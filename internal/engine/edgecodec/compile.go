@@ -26,7 +26,7 @@ type field struct {
 	of *coder
 }
 
-// leaf is a part of a variable, with its coder.
+// leaf is a part of a variable, with the coder for that part.
 type leaf struct {
 	*coder
 	value reflect.Value
@@ -43,7 +43,7 @@ func (c *coder) leaves(v reflect.Value) (all []leaf) {
 	return all
 }
 
-// compiler builds coders. It caches them by type, because types may be recursive.
+// compiler builds coders. The coders are cached by type, because types may be recursive.
 type compiler struct{ known map[reflect.Type]*coder }
 
 var (

@@ -23,7 +23,7 @@ import (
 // Faults holds the probability of each fault. A probability applies to each message from the client, unless the field says that it
 // applies to each tick.
 type Faults struct {
-	// Lose breaks the stream before a message is handled, and LoseAnswer breaks it afterwards.
+	// Lose breaks the stream before a message is handled, and LoseAnswer breaks the stream afterwards.
 	Lose, LoseAnswer float64
 	// FenceOwn is the probability of sending a Fenced message that names the stream's own attempt.
 	FenceOwn float64
@@ -48,11 +48,11 @@ type Cluster struct {
 	Checkpoints bool
 	// Interval is the minimum time between two checkpoints.
 	Interval time.Duration
-	// Forgetful makes the cluster acknowledge changes and discard them, for benchmarks of clients.
+	// Forgetful makes the cluster acknowledge changes and discard those changes, for benchmarks of clients.
 	Forgetful bool
 	// CoPartitioned is the value that is sent in Assign.
 	CoPartitioned bool
-	// Sinks configures how the cluster receives the output that it publishes.
+	// Sinks configures how the cluster receives the output that is to be published.
 	Sinks Sinks
 
 	t   testing.TB
@@ -138,7 +138,7 @@ func (c *Cluster) Submit(_ context.Context, r *holdfastv1.SubmitRequest) (*holdf
 }
 
 // isStranger reports whether a stream belongs to another program. This can happen if the program of an earlier test is still
-// stopping and its node used the same port.
+// stopping and that test's node used the same port.
 func (c *Cluster) isStranger(h *holdfastv1.Hello) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -299,15 +299,15 @@ func (c *Cluster) hello(l *link) {
 	c.place()
 }
 
-// loseAttemptOf abandons the current attempt if the slot that should be running it sends a Hello without that attempt. This happens
-// when the attempt was assigned to a stream that had already broken.
+// loseAttemptOf abandons the current attempt if the slot that should be running the attempt sends a Hello that does not mention the
+// attempt. This happens when the attempt was assigned to a stream that had already broken.
 func (c *Cluster) loseAttemptOf(l *link) {
 	if c.instance == l.hello.GetInstanceId() {
 		c.instance, c.owner = "", nil
 	}
 }
 
-// `place` assigns the subtask to a slot if no slot is running it.
+// `place` assigns the subtask to a slot if no slot is running the subtask.
 func (c *Cluster) place() {
 	if c.instance != "" || c.finished || c.spec == nil {
 		return

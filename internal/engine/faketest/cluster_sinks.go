@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Sinks configures how a cluster receives the output that it publishes.
+// Sinks configures how a cluster receives the output that is to be published.
 type Sinks struct {
 	// MessageBytes and InFlight are limits that the cluster announces to clients. A value of 0 selects the default.
 	MessageBytes, InFlight uint32

@@ -20,7 +20,7 @@ func (s *Stream) InputProcessed() *holdfastv1.InputProcessed {
 	return m.GetInputProcessed()
 }
 
-// Columns encodes records as a batch. It omits their topics and headers.
+// Columns encodes records as a batch. The records' topics and headers are omitted.
 func Columns(records ...sink.Record) *holdfastv1.OutputBatch {
 	b := &holdfastv1.OutputBatch{}
 	for _, r := range records {

@@ -117,7 +117,7 @@ func (s *Stream) Barrier(token, n uint64) {
 	}})
 }
 
-// BarrierThen sends the Barrier of a savepoint, with the action that follows its cut.
+// BarrierThen sends the Barrier of a savepoint, with the action that follows the savepoint's cut.
 func (s *Stream) BarrierThen(token, n uint64, then holdfastv1.BarrierThen) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Barrier{Barrier: &holdfastv1.Barrier{
 		FencingToken: token, CheckpointId: n, Kind: holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT, Then: then,

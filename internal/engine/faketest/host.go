@@ -85,7 +85,7 @@ func (h *Host) Attach(_ context.Context, r *holdfastv1.AttachRequest) (*holdfast
 	return h.Attached(r)
 }
 
-// Run implements OperatorService. It keeps the stream open while the test drives it.
+// Run implements OperatorService. It keeps the stream open while the test drives the stream.
 func (h *Host) Run(s holdfastv1.OperatorService_RunServer) error {
 	st := &Stream{t: h.t, stream: s, up: make(chan *holdfastv1.OperatorMessage, 1<<16), end: make(chan error, 1)}
 	st.echo.Store(true)

@@ -29,8 +29,8 @@ func (e *Environment) AttachTo(job string) *Attached {
 	return &Attached{chain.Attachment{Graph: e.Graph, Job: job}, e}
 }
 
-// attachEvery is how often the program asks the cluster which generations of the job need its functions. A new version of the job
-// takes over only when all of its streams are connected.
+// attachEvery is how often the program asks the cluster which generations of the job need the program's functions. A new version of
+// the job takes over only when all of that version's streams are connected.
 const attachEvery = 2 * time.Second
 
 // Execute waits until the job includes the attached operators, and runs their functions until the job ends or a signal stops the
@@ -131,7 +131,7 @@ func (s *generations) stop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// `log` writes `text` to the log, unless it repeats the previous message.
+// `log` writes `text` to the log, unless the text repeats the previous message.
 func (s *generations) log(text string) {
 	if text != s.logged {
 		s.a.env.Log.Warn(text, "job", s.a.Job)

@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// `defaults` holds the settings for jobs from the configuration file and the environment. The program's own settings override them,
-// and the server's defaults fill the gaps.
+// `defaults` holds the settings for jobs from the configuration file and the environment. The program's own settings override these
+// defaults, and the server's defaults fill the gaps.
 type defaults struct {
 	job config.Job
 	set func(key string) bool

@@ -38,7 +38,7 @@ func (e *Environment) deliver(ctx context.Context, addresses *slot.Addresses, jo
 	}
 }
 
-// deliverFrom opens one stream to a node, and passes each of its batches to the sink's function.
+// deliverFrom opens one stream to a node, and passes each batch from the stream to the sink's function.
 func (e *Environment) deliverFrom(ctx context.Context, address, job string, n *chain.Node) error {
 	conn, err := e.dial(address)
 	if err != nil {

@@ -78,12 +78,12 @@ func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 	return nil, err
 }
 
-// maxRequest is the size of the largest unary request that the program sends. It equals a node's default message_bytes
+// maxRequest is the size of the largest unary request that the program sends. The size equals a node's default message_bytes
 // (docs/protocol.md, 10), because these calls are made before a Welcome could announce a different limit.
 const maxRequest = 4 << 20
 
 // refuseLarge is a unary interceptor that refuses an oversized request as the node would. The check is needed because the node's
-// transport gives no reason when it refuses a request of more than twice the limit.
+// transport gives no reason for refusing a request of more than twice the limit.
 func refuseLarge(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	m, ok := req.(proto.Message)
 	if !ok {

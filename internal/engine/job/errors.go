@@ -31,7 +31,7 @@ func (e *EndedError) statusName() string { return strings.TrimPrefix(e.Status.St
 const ExitRefused = 78
 
 // ExitCode returns the exit code for the result of Execute: 0 for nil, ExitRefused if the program is invalid or the cluster would
-// refuse it again, and 1 otherwise.
+// refuse the job again, and 1 otherwise.
 func ExitCode(err error) int {
 	var refused *SubmitError
 	var program *programError
@@ -63,7 +63,7 @@ func (e *programError) Unwrap() error { return e.error }
 // SubmitError reports that the cluster refused a job, or the functions attached to a job.
 type SubmitError struct {
 	call, job string
-	// Err is the *slot.FatalError of the refusal. The API replaces it with its own type.
+	// Err is the *slot.FatalError of the refusal. The API replaces this error with a public error type.
 	Err error
 	// `final` is set if the cluster would refuse the same submission again.
 	final bool

@@ -24,11 +24,11 @@ const (
 	// guessAfter applies to a program that names no node. If no answer arrives within this time, the program logs the address that
 	// it is trying.
 	guessAfter = time.Second
-	// maxMessage is the size limit for received messages. It is larger than any message from a host, including its framing.
+	// maxMessage is the size limit for received messages. The limit is larger than any message from a host, framing included.
 	maxMessage = 16 << 20
 )
 
-// Execute submits or joins the job, and runs its subtasks until the job ends or a signal stops the process.
+// Execute submits or joins the job, and runs the job's subtasks until the job ends or a signal stops the process.
 func (e *Environment) Execute(ctx context.Context, name string) error {
 	if e.JobName != "" {
 		name = e.JobName

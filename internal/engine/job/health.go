@@ -52,7 +52,7 @@ func (h *health) admitted() {
 }
 
 // standsBy notes that another release runs the job. `failed` is set if this release failed its trial. The program then does not
-// count as ready, because otherwise its deployment would stop the release that replaced it.
+// count as ready, because otherwise the deployment system would stop the release that has replaced this one.
 func (h *health) standsBy(failed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

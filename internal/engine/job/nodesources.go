@@ -44,7 +44,7 @@ func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) (*simp
 	return plan, assigners
 }
 
-// assignerSteps maps the step of each timestamp assigner to its source.
+// assignerSteps maps the step of each timestamp assigner to the assigner's source.
 type assignerSteps map[uint32]*chain.NodeSource
 
 // `answer` returns the timestamps for the records in call c.
@@ -64,7 +64,8 @@ func (a assignerSteps) answer(c *simplev1.Call) *simplev1.Answer {
 	return &simplev1.Answer{Id: c.GetId(), Outputs: []*simplev1.Output{out}}
 }
 
-// runWithSources runs the program's slots. If the job has node-side sources, it asks a node to run them at the same time.
+// runWithSources runs the program's slots. If the job has node-side sources, runWithSources asks a node to run those sources at the
+// same time.
 func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSpec, r *reporter, submitted *holdfastv1.SubmitResponse) error {
 	plan, assigners := e.planOfSources(submitted)
 	streams := int(submitted.GetStreams())

@@ -42,14 +42,14 @@ type Embedder interface {
 type NodeOptions struct {
 	// JobName and Release apply unless a variable overrides them.
 	JobName, Release string
-	// Getenv returns the variables of the program, and Configuration holds its job settings.
+	// Getenv returns the variables of the program, and Configuration holds the program's job settings.
 	Getenv        func(name string) string
 	Configuration *config.Result
 	// OwnParallelism is set if the program itself has set parallelism.default, which then overrides HOLDFAST_PARALLELISM.
 	OwnParallelism bool
 	// ProcessID applies unless a variable overrides it.
 	ProcessID, ClientName, ClientVersion string
-	// Reports is set if records are sampled, by the program or by the node on its behalf. Host and PID are described in
+	// Reports is set if records are sampled, by the program or by the node on the program's behalf. Host and PID are described in
 	// simple.proto.
 	Reports bool
 	Host    string
@@ -103,8 +103,8 @@ func (a *Attached) ExecuteOnNode(ctx context.Context) error {
 	return a.serve(ctx)
 }
 
-// ExecuteSources runs the sources of a job that its program has submitted itself. boundedFiles is set if any of them reads a
-// bounded set of files.
+// ExecuteSources runs the sources of a job that was submitted directly by the job's program. boundedFiles is set if any of the
+// sources reads a bounded set of files.
 func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots int, boundedFiles bool) error {
 	if err := errors.Join(e.Problems...); err != nil {
 		return &programError{err}

@@ -16,8 +16,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// How often a program polls the description of its job. It polls quickly at first, while a person may be watching, and rarely
-// afterwards.
+// How often a program polls the description of its job. The program polls quickly at first, while a person may be watching, and
+// rarely afterwards.
 const (
 	reportSoon, reportLater = 5 * time.Second, 30 * time.Second
 	reportsSoon             = 6

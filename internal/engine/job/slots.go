@@ -67,7 +67,7 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 				ended, err = slot.New(cfg).Run(ctx)
 			}
 			results[i] = slotResult(ended, err)
-			// Once one slot has seen the end of the job, the others need not wait for it.
+			// Once one slot has seen the end of the job, the others need not wait for the end.
 			cancel(errJobOver)
 		})
 	}

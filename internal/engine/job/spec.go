@@ -53,7 +53,7 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 }
 
 // checkMigrations returns an error if the cluster has dropped the migrations from the job's specification. A node of an earlier
-// release does that because it does not support migrations, and the program would then misread old values.
+// release drops migrations because that release does not support them, and the program would then misread old values.
 func checkMigrations(spec, taken *holdfastv1.JobSpec) error {
 	known := map[string]bool{}
 	each := func(s *holdfastv1.JobSpec, do func(name string, older []*holdfastv1.MigratedType)) {
@@ -86,7 +86,7 @@ func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
 		Message: "the node runs an earlier release, which does not support strict time; upgrade all nodes first"}
 }
 
-// checkWithdrawals returns an error if the job asks for final results but the cluster has dropped withdrawals from its
+// checkWithdrawals returns an error if the job asks for final results but the cluster has dropped withdrawals from the job's
 // specification.
 func (e *Environment) checkWithdrawals(spec, taken *holdfastv1.JobSpec) error {
 	withdraws := func(o *holdfastv1.Operator) bool { return o.GetDefinition().GetWithdraws() }

@@ -11,7 +11,7 @@ import (
 
 // `traits` records the properties of a type that determine how its values are decoded and encoded.
 type traits struct {
-	// `methods` is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of its
+	// `methods` is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of the
 	// receiver, so the value must stay in place.
 	methods bool
 	// `quoted` is set if the type contains a field with the option "string". The library accepts more in the quotes than

@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The limits of rule 18.2. Clients stay within them, and hosts enforce them.
+// The limits of rule 18.2. Clients stay within these limits, and hosts enforce them.
 const (
 	// MaxMetrics and MaxFunctions apply to each subtask.
 	MaxMetrics   = 200

@@ -57,7 +57,7 @@ func (r *Registry) Counter(n Name) *atomic.Int64 {
 	return register(r, &r.counters, n, func() *atomic.Int64 { return new(atomic.Int64) })
 }
 
-// A `gauge` holds a user function and its latest result. The registry's mu guards `value`.
+// A `gauge` holds a user function and the function's latest result. The registry's mu guards `value`.
 type gauge struct {
 	read  func() float64
 	value float64

@@ -31,7 +31,7 @@ func (b *busyTime) rate(now time.Time) uint32 {
 	return b.msPerSecond
 }
 
-// `sampler` holds the attempts that are sampled. One goroutine serves them all, so that many idle subtasks cause few wake-ups.
+// `sampler` holds the attempts that are sampled. One goroutine serves all attempts, so that many idle subtasks cause few wake-ups.
 var sampler = struct {
 	sync.Mutex
 	attempts map[*Attempt]func() string

@@ -161,7 +161,8 @@ func (h *holding[T]) onTimer(f chain.Firing) error {
 	return nil
 }
 
-// endWait emits the held values of one timestamp, even though they are still provisional. It records that they were emitted.
+// endWait emits the held values of one timestamp, even though they are still provisional. The state records that those values were
+// emitted.
 func (h *holding[T]) endWait(name string) error {
 	at, err := strconv.ParseInt(name, 10, 64)
 	if err != nil {
@@ -207,8 +208,8 @@ func letterValue(v any) any {
 	return v
 }
 
-// noticeWait warns the user the first time that a result has to wait because its window was closed by the clock and not by the
-// data.
+// noticeWait warns the user the first time that a result has to wait because the result's window was closed by the clock and not by
+// the data.
 func (h *holding[T]) noticeWait(at int64) {
 	const kind = "final-waits"
 	if h.op.Task.Label().GetStamp().Requested || h.op.Runtime.StrictTime() || h.op.Runtime.Noticed(h.op.UID, kind) {

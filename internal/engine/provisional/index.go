@@ -19,8 +19,8 @@ import (
 const inputTimers, dropTimers = "input:", "drop:"
 
 // An `index` maps each origin to the subtask's keys that hold inputs from that origin. The index is needed because a withdrawal has
-// no key. It is not stored. Each attempt rebuilds it from the inputs' timers, so it is also correct after a rescale. It may list
-// keys whose inputs are already gone.
+// no key. The index is not stored: each attempt rebuilds it from the inputs' timers, so it is correct even after a rescale. The
+// index may list keys whose inputs are already gone.
 type index struct {
 	op      *chain.Operator
 	loaded  bool
@@ -133,8 +133,8 @@ func (x *index) purge() {
 	x.purgeAt = max(firstPurge, 2*len(x.holders))
 }
 
-// `withdraw` sets a timer for each key that holds inputs from the withdrawn origin. Timers are used because the states of all their
-// keys are fetched in one request, and because checkpoints include timers.
+// `withdraw` sets a timer for each key that holds inputs from the withdrawn origin. Timers are used because the states of all the
+// timers' keys are fetched in one request, and because checkpoints include timers.
 func (x *index) withdraw(w chain.Withdrawal) error {
 	if err := x.load(); err != nil {
 		return err

@@ -34,7 +34,7 @@ type Input struct {
 	Time    int64
 	Origin  stamp.Origin
 	Version uint64
-	// Data holds the information that the operator needs to withdraw the value, or to fold it into its state.
+	// Data holds the information that the operator needs to withdraw the value, or to fold the value into the operator's state.
 	Data          []byte
 	number, count uint32
 }
@@ -58,8 +58,8 @@ func timeOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[
 // lastOrigin is higher than all other origins.
 var lastOrigin = stamp.Origin(bytes.Repeat([]byte{0xff}, len(stamp.Origin{})))
 
-// Inputs stores the provisional inputs of an operator separately until they are final (rule U3). Its methods apply to the current
-// key.
+// Inputs stores the provisional inputs of an operator separately until those inputs are final (rule U3). The methods apply to the
+// current key.
 type Inputs struct {
 	op *chain.Operator
 	// values is nil if the operator has no provisional inputs.
@@ -68,7 +68,7 @@ type Inputs struct {
 }
 
 // OpenInputs declares the state for provisional inputs. An operator that receives no provisional values has this state only if an
-// earlier version of the program had it.
+// earlier version of the program declared the state.
 func OpenInputs(op *chain.Operator) (*Inputs, error) {
 	p := &Inputs{op: op}
 	if !op.KnowsWithdrawals() || op.Runtime != nil && !op.Runtime.HasState(op.UID, InputsState) {
@@ -106,7 +106,8 @@ type Admission struct {
 	Replaced []Input
 
 	input Input
-	// `first` is the stored input number 0 of the current value's version. It is nil if the current value is itself input number 0.
+	// `first` is the stored input number 0 of the current value's version. The field is nil if the current value is itself input
+	// number 0.
 	first *Input
 }
 
@@ -329,7 +330,7 @@ func (p *Inputs) Replace(in Input, data []byte) error {
 	return p.values.Put(in.key(), in.value())
 }
 
-// Forget removes inputs before they are final. Later withdrawals do not find them.
+// Forget removes inputs before they are final. Later withdrawals do not find those inputs.
 func (p *Inputs) Forget(inputs []Input) error {
 	for _, in := range inputs {
 		p.index.count(in.Time, -inputBytes-len(p.op.Key)-len(in.Data))

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/stamp"
 )
 
-// Results stamps and withdraws the results of a window or a join. It stores nothing: an origin is derived from the key and the
-// place of a result, and versions only increase. Withdrawing a result that was never emitted is harmless.
+// Results stamps and withdraws the results of a window or a join. A Results stores nothing: an origin is derived from the key and
+// the place of a result, and versions only increase. Withdrawing a result that was never emitted is harmless.
 type Results struct {
 	op     *chain.Operator
 	stamps bool

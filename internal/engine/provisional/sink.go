@@ -17,7 +17,7 @@ func NeedsFinal[T any](s *chain.Stream[T], to sink.Sink) bool {
 // FinalUID returns the uid of the operator that holds provisional values for a sink.
 func FinalUID(sinkUID string) string { return sinkUID + "-final" }
 
-// SinkTo adds a sink of a Go program. If provisional values have to wait until they are final, they are stored as serialized
+// SinkTo adds a sink of a Go program. If provisional values have to wait until they are final, the values are stored as serialized
 // records. Such records can always be stored, and mean the same to the next version of the program.
 func SinkTo[T any](s *chain.Stream[T], uid string, to sink.Sink, serialize func(T, *sink.Record) error) {
 	if serialize == nil || !NeedsFinal(s, to) {

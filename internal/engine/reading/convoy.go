@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// convoyPatience is the longest that a reader waits for a slower reader. After that, the slower reader is ignored until it delivers
-// another batch.
+// convoyPatience is the longest that a reader waits for a slower reader. After that, the slower reader is ignored until that reader
+// delivers another batch.
 const convoyPatience = 50 * time.Millisecond
 
-// A Convoy keeps the subtasks of a source in one process close together in time while they read a backlog. Otherwise they drift further and
-// further apart, and the windows and joins downstream keep everything in between in their state.
+// A Convoy keeps a source's subtasks within one process close together in time while a backlog is read. Without a Convoy, the
+// subtasks would drift further and further apart, and the downstream windows and joins would have to store all records between the
+// slowest and the fastest subtask.
 //
 // A reader that is ahead is slowed down but never stopped: it reads three records for every four that the reader furthest behind
 // reads. The zero Convoy is ready to use. A Convoy is safe for concurrent use.
@@ -51,7 +52,7 @@ func (m *convoyMember) leave() {
 	m.moveTo(0)
 }
 
-// moveTo sets the member's time, and wakes its followers. The caller holds the lock.
+// moveTo sets the member's time, and wakes the member's followers. The caller holds the lock.
 func (m *convoyMember) moveTo(ms int64) {
 	m.time = ms
 	for _, o := range m.convoy.members {

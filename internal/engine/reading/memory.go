@@ -5,7 +5,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 )
 
-// recordCopies is the approximate number of copies that a node makes of a record between its reader and the program.
+// recordCopies is the approximate number of copies that a node makes of a record on the way from the source's reader to the
+// program.
 const recordCopies = 3
 
 // `charge` waits until the memory budget has room for the largest record of a batch. It fails if the job can never fit into the

@@ -28,7 +28,7 @@ func (s OpenSource) SetCreatedTopics(ids [][]byte) {
 }
 
 // CommitForDisplay passes the positions of a completed checkpoint to the connector. It omits splits that the connector has not been
-// given yet, since no record has been read from them.
+// given yet, since no record has been read from those splits.
 func (s OpenSource) CommitForDisplay(positions []source.Position) {
 	if s.connector == nil {
 		return

@@ -27,8 +27,8 @@ type Address struct {
 	Offset    int64
 }
 
-// Originals reads a record from its source again, after a value derived from that record has failed in another subtask. It caches
-// the records that it read last. The zero value is ready to use.
+// Originals reads a record from its source again, after a value derived from that record has failed in another subtask. The most
+// recently read records are cached. The zero value is ready to use.
 type Originals struct {
 	source string
 	split  source.Split

@@ -19,7 +19,7 @@ import (
 
 // Options configures a Reader.
 type Options struct {
-	// Open holds the options that are passed to the source. The Reader sets their Notice field.
+	// Open holds the options that are passed to the source. The Reader sets Open.Notice.
 	Open source.OpenOptions
 	// MostRecords is the limit on the records of one poll.
 	MostRecords int
@@ -94,7 +94,7 @@ func (r *Reader) Open(ctx context.Context) Step {
 	return Step{Ends: slices.Clone(r.ends), State: r.state()}
 }
 
-// Poll waits until there are records, a position has moved, or ctx ends. It overwrites the step, and reuses its memory.
+// Poll waits until there are records, a position has moved, or ctx ends. Poll overwrites the step, and reuses the step's memory.
 func (r *Reader) Poll(ctx context.Context, step *Step) {
 	step.Batch.Reset()
 	limit := r.limit.next()

@@ -18,8 +18,8 @@ func AllBounded(spec *holdfastv1.JobSpec) bool {
 	return len(spec.GetOperators()) > 0
 }
 
-// Of returns the progress of the bounded file sources of a job at its newest checkpoint, such as "25 % (1.0 of 4.0 MiB)". It returns
-// "" if the job has none, or if their size is not known yet.
+// Of returns the progress of the bounded file sources of a job, as of the job's newest checkpoint, such as "25 % (1.0 of 4.0 MiB)".
+// It returns "" if the job has no such sources, or if the size of the files is not known yet.
 func Of(job *holdfastv1.JobDescription) string {
 	bounded := map[string]bool{}
 	for _, o := range job.GetSpec().GetOperators() {

@@ -53,7 +53,7 @@ func LastReading(readings []*holdfastv1.Reading, topic string, partition uint32,
 }
 
 // Repeats reports whether a record is a replayed copy of a record that the job also reads directly. `topic` is the record's topic,
-// and `header` is the value of its [Header].
+// and `header` is the value of the record's [Header].
 func Repeats(readings []*holdfastv1.Reading, topic string, header []byte) bool {
 	var c Copy
 	if _, err := fmt.Sscan(string(header), &c.Topic, &c.Partition, &c.Offset, &c.Reading, &c.To); err != nil || c.To != topic {

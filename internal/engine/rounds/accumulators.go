@@ -13,16 +13,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// keyAccumulatorBytes is the total size of a key's accumulators above which the key stores its values instead. Accumulators are
+// keyAccumulatorBytes is the total size of a key's accumulators above which the key's values are stored instead. Accumulators are
 // rewritten with each batch, so beyond this size storing the values is cheaper.
 const keyAccumulatorBytes = 1 << 20
 
 // windowAccumulators stores the contents of sliding and count windows as one accumulator per window (docs/simple-mode.md, S21).
-// Unlike a remoteFold, it never merges accumulators. New values wait until the operator's queue is empty. A single call to the
-// program then adds each value to all of its windows.
+// Unlike a remoteFold, this type never merges accumulators. New values wait until the operator's queue is empty. A single call to
+// the program then adds each value to all windows that contain the value.
 //
-// windowAccumulators uses the same states as windows that store their values, plus one more, so it can take over such windows. In
-// two cases, a key keeps storing its values until all its windows have closed: if those windows were opened without accumulators,
+// windowAccumulators can take over windows that store their values, because it uses the same states, plus one more. In two cases, a
+// key's values continue to be stored until all of the key's windows have closed: if those windows were opened without accumulators,
 // or if the program cannot add the values.
 type windowAccumulators struct {
 	remoteContents
@@ -58,7 +58,7 @@ type newValue struct {
 	dropped bool
 }
 
-// openKey holds the state of a key whose new values have not been added to its accumulators yet.
+// openKey holds the state of a key whose new values have not been added to the key's accumulators yet.
 type openKey struct {
 	entries []workingcopy.Entry
 	storedAccumulators
@@ -72,7 +72,7 @@ type openKey struct {
 }
 
 // windowContent holds what is needed to compute a window's result: an accumulator, which may be nil, and the values that have not
-// been added to it yet.
+// been added to that accumulator yet.
 type windowContent struct {
 	accumulator []byte
 	values      []Row
@@ -95,7 +95,7 @@ func (w *windowAccumulators) Open(op *chain.Operator) (typ string, err error) {
 	return typ, w.open(op, w.how.Add, w)
 }
 
-// Accumulate counts a value in its slice, and adds it to the waiting values.
+// Accumulate increments the count of the window slice that the value falls in, and queues the value to be aggregated later.
 func (w *windowAccumulators) Accumulate(dst, old []byte, r Row, place int64) ([]byte, error) {
 	if err := checkNumber(w.typ, r); err != nil {
 		return dst, err
@@ -252,8 +252,8 @@ func (w *windowAccumulators) eachWaiting(k *openKey, visit func(*newValue)) {
 	}
 }
 
-// Drop also deletes the accumulators of the windows that begin before the given position, because none of them can give another
-// result.
+// Drop also deletes the accumulators of the windows that begin before the given position, because none of those windows can give
+// another result.
 func (w *windowAccumulators) Drop(from, to int64) error {
 	s, k, err := w.state()
 	if err != nil {
@@ -285,8 +285,8 @@ func (w *windowAccumulators) dropWaiting(k *openKey, to int64) {
 	}
 }
 
-// Settle is called before each result. It flushes the waiting values only in an isolated round, where the result may fail by itself
-// and its dead letter needs the values in their real encoding.
+// Settle is called before each result. It flushes the waiting values only in an isolated round. In such a round a result may fail
+// separately, and the dead letter for that result needs the values in their real encoding.
 func (w *windowAccumulators) Settle() error {
 	if !w.task.isolated {
 		return nil
@@ -309,7 +309,7 @@ func (w *windowAccumulators) forget() {
 	w.waiting, w.keys, w.copied = w.waiting[:0], w.keys[:0], w.copied[:0]
 }
 
-// Flush adds the waiting values to their accumulators, or stores them.
+// Flush adds the waiting values to the accumulators. For keys that do not use accumulators, Flush stores the values instead.
 func (w *windowAccumulators) Flush() error {
 	op := w.stored.Op
 	defer func(current []workingcopy.Entry) { op.Current = current }(op.Current)

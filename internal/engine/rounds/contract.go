@@ -51,8 +51,8 @@ type Place struct {
 // Instance is a function in one attempt. Its methods return a *chain.Failure if the program's code has failed. Any other error
 // ends the attempt.
 type Instance interface {
-	// Process calls the function with a batch, and reports its effects to the given Effects. Errors from the methods of Effects are
-	// returned unchanged.
+	// Process calls the function with a batch, and reports the function's effects to the given Effects. Errors from the methods of
+	// Effects are returned unchanged.
 	Process(b *Batch, to Effects) error
 	// Snapshot returns the content of each operator state.
 	Snapshot(checkpoint uint64) ([][]byte, error)
@@ -82,7 +82,8 @@ type Batch struct {
 	Keys       Column
 	KeyIndexes []uint32
 	States     []Column
-	// LeftOut names the lists and maps that are omitted from States, because they are large and the function reads them on demand.
+	// LeftOut names the lists and maps that are omitted from States, because they are large. The function reads those lists and
+	// maps on demand.
 	LeftOut []StateOfKey
 	// KeySpans is set in calls for Accumulators. It says how many consecutive keys each row belongs to, starting at the row's key
 	// index.
@@ -91,21 +92,21 @@ type Batch struct {
 	Round uint64
 	// Watermark and ProcessingTime are set for a function that uses time.
 	Watermark, ProcessingTime int64
-	// MayPostpone allows the function to skip records that have to wait for a timer which it sets in this call.
+	// MayPostpone allows the function to skip records that must wait for a timer that was set in this call.
 	MayPostpone bool
 }
 
 // Effects receives the changes and the output of a call. The caller has checked that indexes are in range, and that lists and maps
 // are well formed.
 type Effects interface {
-	// Read returns an entry of a map that was omitted from the batch, or nil. It may return the whole list or map instead, and
+	// Read returns an entry of a map that was omitted from the batch, or nil. Read may return the whole list or map instead, and
 	// always does so if mapKey is nil. The result `whole` is then true. Read is called before all other methods.
 	Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error)
-	// Set replaces the state of a key; nil clears it.
+	// Set replaces the state of a key; nil clears the state.
 	Set(state, key int, value []byte) error
 	// Add adds an element to a list.
 	Add(state, key int, element []byte) error
-	// Put sets an entry of a map; a nil value removes it.
+	// Put sets an entry of a map; a nil value removes the entry.
 	Put(state, key int, mapKey, value []byte) error
 	SetTimer(key int, processing bool, time int64, name []byte, set bool) error
 	// Postpone hands back a row that the function has skipped, so that the row can wait. It is called after the call's timers have
@@ -135,8 +136,8 @@ type Window struct {
 	Kind string
 	// Type is the declared type of the values.
 	Type string
-	// Fold, if not nil, computes accumulators of AccumulatorType. Each of its input rows holds a list of values and, in Right, the
-	// accumulator so far or nil. It emits one row for each input row.
+	// Fold, if not nil, computes accumulators of AccumulatorType. Each input row of Fold holds a list of values and, in Right, the
+	// accumulator so far or nil. Fold emits one row for each input row.
 	Fold            *Function
 	AccumulatorType string
 	// Accumulators, if not nil, lets a window without an aggregate or a fold keep accumulators instead of its values.
@@ -177,6 +178,6 @@ type Join struct {
 	LeftType, RightType string
 	// Lower and Upper are the bounds of an interval join.
 	Lower, Upper time.Duration
-	// Merge, if not nil, combines an update of a table with the former row of its key.
+	// Merge, if not nil, combines an update of a table with the former row that has the same key.
 	Merge func(former, update Row) (Row, error)
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // remoteFold stores the contents of windows whose accumulators are computed by a function of the program (docs/simple-mode.md,
-// S15). New values wait until the operator's queue is empty. Then a single call adds them to all slices and sessions that they
-// belong to.
+// S15). New values wait until the operator's queue is empty. Then a single call adds each value to all slices and sessions that
+// contain it.
 //
 // Each part (a slice or a session) stores a list of accumulators. The list has one element, or several if sessions have merged.
 // Values are added to the last element.
@@ -71,8 +71,8 @@ func (f *remoteFold) Merge(dst []byte, parts []window.Part) ([]byte, error) {
 	return dst, nil
 }
 
-// Result returns the list of a window's accumulators. It reads them from state again, because a late value triggers a result
-// immediately and may not have been added yet.
+// Result returns the list of a window's accumulators. The accumulators are read from state again, because a late value triggers a
+// result immediately and may not have been added yet.
 func (f *remoteFold) Result(_ []window.Part, inputs []provisional.Input, from, to int64) (list []byte, _ error) {
 	if err := f.Settle(); err != nil {
 		return nil, err
@@ -177,7 +177,7 @@ func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
 	return found
 }
 
-// lastOf splits a list of accumulators into its last element and the elements before it. The last element is nil if the list is
+// lastOf splits a list of accumulators into its last element and the preceding elements. The last element is nil if the list is
 // empty.
 func lastOf(list []byte) (before, last []byte) {
 	for rest := list; len(rest) > 0; {
@@ -195,7 +195,7 @@ func (f *remoteFold) begin() {
 	f.batch.Rows, f.batch.Times, f.more, f.made = f.batch.Rows[:0], f.batch.Times[:0], f.more[:0], f.made[:0]
 }
 
-// addRow adds a part to the call, and returns its size in bytes.
+// addRow adds a part to the call, and returns the part's size in bytes.
 func (f *remoteFold) addRow(d fold) int {
 	list := statevalue.AppendElement(nil, f.waiting[d.first].value)
 	for i := d.first; i != d.last; {
@@ -226,7 +226,7 @@ func (f *remoteFold) Emit(_ uint32, _ int, r Row, _ int64) error {
 	return nil
 }
 
-// `keep` stores an accumulator as the last element of its part's list.
+// `keep` stores an accumulator as the last element of the list of the part that d describes.
 func (f *remoteFold) keep(d fold, acc []byte) error {
 	if f.waiting[d.first].trial {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// ForwardingSource adds a source for a job that its program has submitted itself. The rows are sent unchanged on all outgoing
-// edges. If `assigner` is not nil, it supplies the timestamps from which watermarks are computed.
+// ForwardingSource adds a source for a job that was submitted directly by the job's program. The rows are sent unchanged on all
+// outgoing edges. If `assigner` is not nil, it supplies the timestamps from which watermarks are computed.
 func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, assigner *Function) {
 	n := g.graph.AddSource(uid, src)
 	g.takes[n] = func(b *chain.Builder) (take func(int) error, err error) {

@@ -49,14 +49,14 @@ type remoteFunction struct {
 	// waiting.
 	ceiling int64
 	// `released` holds the formerly waiting records that this round processes, or nil. `postponed` is set once the program has
-	// postponed one of them.
+	// postponed one of those records.
 	released  []*chain.WaitingRecord
 	postponed bool
 	// releasedAtOnce is how many records of a key are released into the next call.
 	releasedAtOnce int
 }
 
-// `input` holds rows for a function. Each row has a time, a label, and the record or timer of the round that caused it.
+// `input` holds rows for a function. Each row has a time, a label, and the record or timer of the round that caused the row.
 type input struct {
 	rows   []Row
 	causes []int
@@ -80,7 +80,8 @@ func (in *input) copyOfFirst(n int) input {
 	return input{slices.Clone(in.rows[:n]), slices.Clone(in.causes[:n]), slices.Clone(in.times[:n]), slices.Clone(in.labels[:min(n, len(in.labels))])}
 }
 
-// `declare` adds a function's states to its operator. The result `contents` holds the initial contents of the operator states.
+// `declare` adds a function's states to the function's operator. The result `contents` holds the initial contents of the operator
+// states.
 func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][]byte, err error) {
 	op.Timed, op.Fires = fn.Time || fn.Timers, fn.Timers
 	if fn.Timers && !op.Keyed {
@@ -104,7 +105,7 @@ func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][
 	return states, contents, nil
 }
 
-// openRemoteFunction builds the operator of a function, and the operators after its outputs.
+// openRemoteFunction builds the operator of a function, and the operators after the function's outputs.
 func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed bool, outputs []*chain.Output[Row]) (*remoteFunction, error) {
 	c := &remoteFunction{fn: fn, op: b.Context(n, keyed), here: b.Place(n.UID), seed: maphash.MakeSeed(), reads: map[StateOfKey]int{}}
 	c.task = taskOf(c.op)
@@ -262,7 +263,7 @@ func (c *remoteFunction) call() error {
 }
 
 // `watermark` returns the watermark that the function sees. A function without timers whose only input is a window's results acts
-// as that window's function, so it sees the watermark that fires the window.
+// as that window's function, so such a function sees the watermark that fires the window.
 func (c *remoteFunction) watermark() int64 {
 	if in := c.op.Node.Inputs; len(in) == 1 && !c.fn.Timers {
 		if window := c.task.windows[in[0].From]; window != nil {

@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Graph adds the operators of a plan to a graph. All its streams carry rows.
+// Graph adds the operators of a plan to a graph. All streams in the graph carry rows.
 type Graph struct {
 	graph *chain.Graph
 	// `takes` holds a builder for each source. A builder returns the function that passes record i of a run to the first operator.

@@ -27,7 +27,7 @@ func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j J
 	return g.Settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
 }
 
-// tableValue returns the value of a table's row, or nil if the row deletes its key.
+// tableValue returns the value of a table's row, or nil if the row is a deletion.
 func tableValue(r Row) *Row {
 	if r.Value == nil {
 		return nil

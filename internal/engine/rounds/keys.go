@@ -66,7 +66,7 @@ func (l *keyList) lookUp(all bool) error {
 	return l.task.fetch(l.entries, all)
 }
 
-// `warm` loads entries into the CPU cache. Call it for each key in order. The entries were looked up too long ago to still be
+// `warm` loads entries into the CPU cache. Call `warm` for each key in order. The entries were looked up too long ago to still be
 // cached, and after a call the goroutine often runs on another core.
 func (l *keyList) warm(i int) { l.warmed += chain.WarmAhead(l.entries, i, len(l.op.Tables)) }
 

@@ -52,7 +52,7 @@ func (c *remoteFunction) addState(of StateOfKey) error {
 	return err
 }
 
-// appendWhole appends the current key's list or map to dst, unless its size in bytes exceeds the given limit.
+// appendWhole appends the current key's list or map to dst, unless the list or map is larger than `most` bytes.
 func (c *remoteFunction) appendWhole(dst []byte, index, most int) ([]byte, error) {
 	s, e := &c.states[index], c.op.Current[index]
 	if s.List != nil && !e.Divided() && c.fn.States[index].GetTtl() == nil { // the working copy already has the encoding that a call needs
@@ -77,7 +77,8 @@ func (c *remoteFunction) appendWhole(dst []byte, index, most int) ([]byte, error
 }
 
 // Read implements Effects. Once a call's round trips for single entries have cost about as much as sending the whole map, Read
-// sends the whole map. A function that reads many entries is thus not much slower than one that receives the map with its call.
+// sends the whole map. A function that reads many entries is thus not much slower than a function that receives the whole map up
+// front.
 func (c *remoteFunction) Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error) {
 	s := &c.states[of.State]
 	c.keys.use(of.Key)

@@ -15,7 +15,7 @@ const (
 )
 
 // queue holds the values that wait for an operator of a task. Each value has a time, and the record or timer of the round that
-// caused it.
+// caused the value.
 type queue struct {
 	task   *task
 	order  int

@@ -10,7 +10,7 @@ import (
 type batchedContents interface {
 	// `at` sets the operator's place in its task.
 	at(here chain.Place)
-	// Flush passes the waiting values to the program, and the method `forget` discards them.
+	// Flush passes the waiting values to the program, and the method `forget` discards the waiting values.
 	Flush() error
 	forget()
 }

@@ -21,7 +21,7 @@ type Has uint8
 const (
 	HasHeaders Has = 1 << iota
 	// HasPosition means that Topic, Partition and Offset say where the record was read. HasTopic and HasPartition mean that those
-	// fields say where to write it.
+	// fields say where to write the record.
 	HasPosition
 	HasTopic
 	HasPartition
@@ -51,7 +51,7 @@ func (r Row) String() string { return fmt.Sprintf("%.100q", r.Value) }
 // ValueBytes returns the value, for dead letters.
 func (r Row) ValueBytes() []byte { return r.Value }
 
-// Rows is the chain.Serializer for rows. Unlike other serializers, it returns rows that point into the bytes they were read from.
+// Rows is the chain.Serializer for rows. Unlike other serializers, it returns rows that point into the input bytes.
 type Rows struct{}
 
 // Serialize appends a row.
@@ -93,7 +93,7 @@ func (Rows) Deserialize(b []byte) (r Row, err error) {
 	return r, nil
 }
 
-// appendCell appends the cell's length plus one, or 0 for null, followed by its bytes.
+// appendCell appends the cell's length plus one, or 0 for null, followed by the cell's bytes.
 func appendCell(dst, cell []byte) []byte {
 	if cell == nil {
 		return append(dst, 0)

@@ -119,7 +119,7 @@ func (t *task) fireBuiltIn(of *chain.Timing, timers []workingcopy.Timer, domain 
 // IsolatesUnits implements chain.Scheduler.
 func (t *task) IsolatesUnits() bool { return t.isolated }
 
-// PrepareUnit implements chain.Scheduler. Rows that are already queued downstream belong to the enclosing unit, so they are
+// PrepareUnit implements chain.Scheduler. Rows that are already queued downstream belong to the enclosing unit, so those rows are
 // processed first.
 func (t *task) PrepareUnit(op *chain.Operator, record int, code func() error) (chain.Try, error) {
 	return func() (*slot.RecordError, error) { return t.tryUnit(op.Node.Order, record, code) }, t.drainAfter(op.Node.Order)

@@ -72,7 +72,7 @@ func (s *storedAccumulators) find(start int64) (int, bool) {
 }
 
 // `accept` stores the accumulator that the program has returned for each window. If any accumulator is nil, or if their total size
-// is too large, `accept` stores none of them and the key switches to storing its values.
+// is too large, `accept` stores no accumulator, and the key's values are stored instead from then on.
 func (s *storedAccumulators) accept(made [][]byte) {
 	size := 0
 	for _, value := range made {

@@ -19,7 +19,8 @@ type task struct {
 	// `take` passes the i-th record of the run to the first operator.
 	take   func(i int) error
 	queues []*queue
-	// `sinks` lists the sinks that run in the program. In a job with checkpoints, they receive their rows at the end of each round.
+	// `sinks` lists the sinks that run in the program. In a job with checkpoints, these sinks receive rows at the end of each
+	// round.
 	sinks []*slot.Output
 	// `timers` holds the timers of the round. It is nil in a round of records.
 	timers []workingcopy.Timer
@@ -31,8 +32,9 @@ type task struct {
 	// every round must hold just one record or timer, because some state cannot be undone.
 	span  int
 	alone bool
-	// hasUnits is set if the chain has a window or a join. `isolated` is set if the round has a single record or timer. Each of its
-	// results and pairs then runs to the end of the chain before the next begins, so that it can fail separately.
+	// hasUnits is set if the chain has a window or a join. `isolated` is set if the round has a single record or timer. In such a
+	// round, each window result and each joined pair runs to the end of the chain before the next one begins, so that each can fail
+	// separately.
 	hasUnits, isolated bool
 	// `windows` holds the Timing of each window operator in the chain.
 	windows map[*chain.Node]*chain.Timing
@@ -63,7 +65,7 @@ func (t *task) Collect(run *slot.Run) (int, error) {
 // LookUp implements slot.Task. Queues look up their keys themselves.
 func (t *task) LookUp() error { return nil }
 
-// Failing implements slot.Task. The errors of Process name their records.
+// Failing implements slot.Task. Each error from Process already names the failed record.
 func (t *task) Failing() (int, string) { return -1, "" }
 
 // Process implements slot.Task.
@@ -99,7 +101,7 @@ func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.
 }
 
 // fireAs is like `fire`, but the entries in `timers` may stand for other work, such as records that have stopped waiting. If the
-// i-th entry fails, nameUnit describes it.
+// i-th entry fails, nameUnit describes that entry.
 func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.RecordError) *slot.RecordError, begin func(from, to int) (int, error)) (err error) {
 	t.timers = timers
 	defer func() { t.timers, t.Firing = nil, nil }()
@@ -111,9 +113,9 @@ func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.R
 	return err
 }
 
-// `round` processes one or more records or timers, starting at n, and returns the index of the next one. If the job tolerates
-// failures and one of them fails, the round is undone and repeated up to the failed one. `known` holds the failures that were found
-// but have not been reached yet.
+// `round` processes one or more records or timers, starting at index n, and returns the index of the next unprocessed item. If an
+// item fails and the job tolerates failures, the round is undone and repeated up to the failed item. `known` holds the failures
+// that were found but have not been reached yet.
 func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) (int, error) {
 	g := t.Guard
 	if g == nil {
@@ -152,8 +154,8 @@ func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(fro
 }
 
 // `isolate` runs one record or timer as a unit. `suspected` is the failure of that record or timer in a longer round, if any. That
-// failure is accepted only if the program named exactly this row. Other failures may be misattributed: an exceeded limit is blamed
-// on the last row of its key, and a failed result or pair on the record or timer that caused it.
+// failure is accepted only if the program named exactly this row. Other failures may be misattributed: if a key's state exceeds a
+// limit, the key's last row is blamed, and if a result or pair fails, the record or timer that triggered it is blamed.
 func (t *task) isolate(n int, suspected *slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) error {
 	g := t.Guard
 	g.Begin()
@@ -314,8 +316,8 @@ func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	return rt.RecordError(i, f.operator, f.err, stack)
 }
 
-// `fetch` waits for the entries that are being loaded. If `all` is set, it also fetches the entries that could be changed without
-// reading their values.
+// `fetch` waits for the entries that are being loaded. If `all` is set, `fetch` also fetches the entries that could be changed
+// without reading their values.
 func (t *task) fetch(entries []workingcopy.Entry, all bool) error {
 	missing := false
 	for _, e := range entries {

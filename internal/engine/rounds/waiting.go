@@ -12,8 +12,8 @@ import (
 // mostReleased is the maximum number of records of one key that are released into one call.
 const mostReleased = 1024
 
-// `released` holds formerly waiting records of one input that no timer blocks any more. Like timers, they can be the causes of a
-// round.
+// `released` holds formerly waiting records of one input that no timer blocks any more. Like timers, these records can be the
+// causes of a round.
 type released struct {
 	records []*chain.WaitingRecord
 	rows    []Row
@@ -21,7 +21,7 @@ type released struct {
 	places []workingcopy.Timer
 }
 
-// dueTimers holds the timers of one FireSome, grouped by the call that they need.
+// dueTimers holds the timers of one FireSome, grouped by the call that each timer needs.
 type dueTimers struct {
 	// `plain` holds the timers whose keys have no waiting records, and beforeRecords holds the other timers. `earliest` is the time
 	// of the first waiting record. The timers in beforeRecords see a watermark below that time.
@@ -61,8 +61,8 @@ func (c *remoteFunction) fire(timers []workingcopy.Timer, domain slot.Domain) er
 	return nil
 }
 
-// sortTimers groups due timers by the call that they need. It also removes the event timers from the waiting state, and takes out
-// the records that release timers set free. These changes are not undone if the function fails.
+// sortTimers groups due timers by the call that each timer needs. sortTimers also removes the event timers from the waiting state,
+// and takes out the records that release timers set free. These changes are not undone if the function fails.
 func (c *remoteFunction) sortTimers(timers []workingcopy.Timer, domain slot.Domain) (*dueTimers, error) {
 	defer func() { c.op.Current, c.task.Firing = nil, nil }()
 	entries, err := c.op.Time.LookUpAll(timers)
@@ -146,7 +146,7 @@ func (c *remoteFunction) release(argument int, r *released) error {
 		c.batch.Kind, c.batch.Argument, c.batch.Keyed = Records, argument, true
 		return from + len(in.rows), c.callAll(in)
 	})
-	// Adapt how many records are released at once. Reading and sending a record is wasted work if the program postpones it.
+	// Adapt how many records are released at once. Reading and sending a record is wasted work if the program postpones the record.
 	if c.postponed {
 		c.releasedAtOnce = max(c.releasedAtOnce/2, 1)
 	} else {

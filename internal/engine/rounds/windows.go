@@ -76,7 +76,7 @@ func emitContent(key string, of window.Window, c windowContent, out *chain.Colle
 	return nil
 }
 
-// keyRoom returns the bytes of a key, with spare capacity for a number after them.
+// keyRoom returns the bytes of a key, with spare capacity for a number at the end.
 func keyRoom(key string) []byte { return append(make([]byte, 0, len(key)+window.NumberBytes), key...) }
 
 // resultRow builds the row of a result. `both` holds the key, followed by the value.

@@ -23,7 +23,7 @@ func (f field) optional() bool { return f.omitEmpty || f.omitZero }
 
 var knownFields sync.Map // by reflect.Type
 
-// fieldsOf returns the fields of a struct, including those of embedded structs. The caller must not change them.
+// fieldsOf returns the fields of a struct, including those of embedded structs. The caller must not modify the result.
 func fieldsOf(t reflect.Type) []field {
 	if fields, known := knownFields.Load(t); known {
 		return fields.([]field)

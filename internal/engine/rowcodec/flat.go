@@ -14,7 +14,8 @@ import (
 )
 
 // flatStruct decodes the rows that a node produces for the columns of a plain struct. Such rows list all fields in order, without
-// spaces, escapes or nulls. It looks up no names, and allocates once for all strings. Any other row is left to the general decoder.
+// spaces, escapes or nulls. The decoder looks up no names, and allocates once for all strings. Any other row is left to the general
+// decoder.
 type flatStruct []flatField
 
 type flatField struct {
@@ -191,7 +192,7 @@ func plainInt(b []byte) (v int64, n int) {
 	return sign * v, n
 }
 
-// plainFloat reads a number of up to 15 digits. Both the digits and their power of ten are exact as floats, so the quotient is
+// plainFloat reads a number of up to 15 digits. Both the digits and the power of ten are exact as floats, so the quotient is
 // correctly rounded.
 func plainFloat(b []byte) (float64, int) {
 	whole, n := plainInt(b)

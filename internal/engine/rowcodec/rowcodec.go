@@ -1,7 +1,7 @@
 // Package rowcodec maps the rows of connectors to Go values. A row is JSON in which decimals, NaN and the infinities are text.
 //
 // Package jsoncodec does most of the work, except for flat structs. This package walks a value itself only if jsoncodec rejects the
-// value, or if its row encoding differs from its JSON.
+// value, or if the value's row encoding differs from its JSON.
 package rowcodec
 
 import (

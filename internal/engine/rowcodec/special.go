@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// appendMarked appends bytes in base64, with the escape that lets a sink distinguish them from text (docs/simple-mode.md, S25).
+// appendMarked appends bytes in base64, with the escape that lets a sink distinguish bytes from text (docs/simple-mode.md, S25).
 func appendMarked(dst, b []byte) []byte {
 	const hexDigits = "0123456789abcdef"
 	if b == nil {
@@ -33,7 +33,7 @@ func isSQLNull(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null")
 }
 
-// isBig reports whether a type is a number of math/big. In a map or an interface, encoding/json would write it as {}.
+// isBig reports whether a type is a number of math/big. In a map or an interface, encoding/json would write such a number as {}.
 func isBig(t reflect.Type) bool { return t.Kind() == reflect.Struct && t.PkgPath() == "math/big" }
 
 // `contents` says what the values of a type can contain.

@@ -15,7 +15,7 @@ const (
 	// stoppedAfter is how long a sink's problem must last before the sink counts as stopped. The delay allows for a problem that
 	// was fixed just before the program started.
 	stoppedAfter = 5 * time.Second
-	// kafkaPatience is how long output for Kafka may make no progress before the program stops waiting for it.
+	// kafkaPatience is how long output for Kafka may make no progress before the program stops waiting for that output.
 	kafkaPatience = 10 * time.Second
 )
 

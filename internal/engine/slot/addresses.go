@@ -13,7 +13,7 @@ import (
 // Dialer creates a connection to one node. It does not wait until the connection is established.
 type Dialer func(address string) (*grpc.ClientConn, error)
 
-// Addresses is the list of nodes that a process knows. The process's slots share the list, and it is safe for concurrent use.
+// Addresses is the list of nodes that a process knows. The process's slots share the list, which is safe for concurrent use.
 type Addresses struct {
 	mu   sync.Mutex
 	list []string
@@ -37,10 +37,11 @@ func (a *Addresses) GroupSlots() {
 	a.neighbours = 4
 }
 
-// Turn returns the index of the address at which a process's next slot opens its first stream, and the direction (1 or -1) in which
-// the slot tries the other addresses. The first slot starts at a hash of the process id, later slots start at the following
-// addresses, and half of the slots go backwards. This spreads the streams of many jobs, and those of a lost node, over all nodes.
-// If the first address is a Unix socket, every slot starts there, at the local node.
+// Turn chooses where a process's next slot opens its first stream. It returns the index of that address, and the direction (1 or
+// -1) in which the slot tries the other addresses. The first slot starts at a hash of the process id, and later slots start at the
+// following addresses. Half of the slots try the addresses in reverse order. This spreads the streams of many jobs, and the streams
+// of a lost node, over all nodes. If the first address is a Unix socket, every slot starts at that address, which leads to the
+// local node.
 func (a *Addresses) Turn(process string) (first, step int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -67,8 +68,8 @@ func (a *Addresses) Home(process string) int {
 }
 
 // Meant returns the address to dial when the node at `by` redirects the program to `named`. If a remote node names a loopback
-// address, it can only mean this machine's agent. Meant then returns the agent's Unix socket, which is the only way for a program
-// in a container to reach the agent.
+// address, the address can only mean this machine's agent. Meant then returns the agent's Unix socket, which is the only way for a
+// program in a container to reach the agent.
 func (a *Addresses) Meant(named, by string) string {
 	if socket := a.Socket(); socket != "" && isLoopback(named) && !isLoopback(by) && by != socket {
 		return socket

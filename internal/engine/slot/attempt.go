@@ -61,8 +61,8 @@ type attempt struct {
 	task     Task
 	restored []*holdfastv1.OperatorState
 	user     userContext
-	// userCode is set while user code runs, to distinguish its panics from panics in this package. inRecords is set while that code
-	// processes records.
+	// userCode is set while user code runs, to distinguish panics in user code from panics in this package. inRecords is set while
+	// that code processes records.
 	userCode, inRecords bool
 	// `stopped` is the error that prevents the current record from completing.
 	stopped error
@@ -72,7 +72,7 @@ type attempt struct {
 	processed uint64
 	runs      runLength
 	reports   recordReports
-	// slowTimer sets the flag `slow` when a batch takes so long that its results should be released before it ends.
+	// slowTimer sets the flag `slow` when a batch takes so long that its results should be released before the batch ends.
 	slow      atomic.Bool
 	slowTimer *time.Timer
 
@@ -106,7 +106,8 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 	a.store = workingcopy.New(workingcopy.Options{
 		MaxBytes:      s.cfg.WorkingCopyBytes,
 		CoPartitioned: as.assign.GetCoPartitioned(),
-		// A co-partitioned subtask recognizes new keys by their Gets, and checks that they are in the right partition.
+		// A co-partitioned subtask recognizes new keys by the Gets that they need, and checks that those keys are in the right
+		// partition.
 		StartsEmpty: as.assign.GetCheckpointsEnabled() && as.assign.GetRestoredCheckpointId() == 0 && !as.assign.GetCoPartitioned(),
 	})
 	a.gets = getter{link: &a.link, store: a.store}
@@ -119,7 +120,7 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 	for _, p := range as.assign.GetSplits() {
 		sp := splitOf(p)
 		a.read.add(sp)
-		// Once a gap in the input has been accepted, only the source knows where it will continue.
+		// Once a gap in the input has been accepted, only the source knows where reading will continue.
 		a.read.unresolved = a.read.unresolved || !sp.Resolved || as.assign.GetAcceptGap()
 	}
 	a.origins.splits = originSplits(as.assign.GetOperatorUid(), a.read.splits)
@@ -160,7 +161,7 @@ func (a *attempt) run(ctx context.Context) {
 	a.phase = phaseEnded
 }
 
-// `guarded` turns panics into failures, because one bad record must not end the process and its other slots.
+// `guarded` turns panics into failures, because one bad record must not end the process and the process's other slots.
 func (a *attempt) guarded(ctx context.Context) (err error) {
 	defer func() {
 		r := recover()

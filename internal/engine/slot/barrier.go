@@ -17,7 +17,7 @@ const (
 	awaitsCut barrierState = iota
 	// awaitsEndOfTime means that the job is draining, and the watermark must advance to the end of time before the cut (rule 15.4).
 	awaitsEndOfTime
-	// `sealed` means that the cut is made, and the changes before it are being flushed.
+	// `sealed` means that the cut is made, and the changes before the cut are being flushed.
 	sealed
 	// awaitsOutcome means that CheckpointReady is sent, and the coordinator has not yet decided (rule 6.7).
 	awaitsOutcome
@@ -27,8 +27,8 @@ const (
 type barrier struct {
 	*holdfastv1.Barrier
 	state barrierState
-	// The remaining fields are set at the cut. `ends` holds the splits' end offsets at the cut, as far as the source knew them.
-	// `output` holds the marks of the sinks.
+	// The remaining fields are set at the cut. `ends` holds the splits' end offsets at the cut, as far as the source knew those
+	// offsets. `output` holds the marks of the sinks.
 	positions []source.Position
 	ends      []int64
 	operator  operatorSnapshot
@@ -95,7 +95,7 @@ func (bs *barriers) abort(n uint64) (wasSealed bool) {
 }
 
 // `complete` forgets the barriers up to checkpoint n that await their outcome. It returns the barrier of n, or nil if that barrier
-// was not among them.
+// was not among the forgotten barriers.
 func (bs *barriers) complete(n uint64) (completed *barrier) {
 	bs.completed = max(bs.completed, n)
 	bs.open = slices.DeleteFunc(bs.open, func(b *barrier) bool {

@@ -34,8 +34,8 @@ func (a *attempt) cutAwaited() error {
 	return a.barrier(a.barriers.take(awaitsCut))
 }
 
-// `settle` waits until the earlier output can no longer be lost, and then makes the pending cut. It is called between two records,
-// and no record is processed during the wait.
+// `settle` waits until the earlier output can no longer be lost, and then makes the pending cut. `settle` is called between two
+// records, and no record is processed during the wait.
 func (a *attempt) settle(ctx context.Context) error {
 	for a.mayCut() && a.barriers.at(awaitsCut) != nil {
 		if a.time.drains(a.barriers.at(awaitsCut)) {

@@ -12,8 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// `finders` tracks the searches that answer DiscoverSplits. Each search has its own goroutine, because it blocks for as long as the
-// external system is down (rule 4.1).
+// `finders` tracks the searches that answer DiscoverSplits. Each search has its own goroutine, because a search blocks for as long
+// as the external system is down (rule 4.1).
 type finders struct {
 	mu      sync.Mutex
 	running map[search]*finder
@@ -67,7 +67,7 @@ func (f *finders) done(id search, one *finder) {
 	}
 }
 
-// `stop` cancels all searches, because the stream that requested them has ended.
+// `stop` cancels all searches, because the stream that requested the searches has ended.
 func (f *finders) stop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -97,7 +97,7 @@ func find(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits
 	return m.FindOffsets(ctx, d)
 }
 
-// `discover` asks the source for its splits, and retries until the source answers. It returns nil if the stream ends first.
+// `discover` asks the source for its splits, and retries until the source answers. `discover` returns nil if the stream ends first.
 func (s *session) discover(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits) *holdfastv1.SplitsFound {
 	found := &holdfastv1.SplitsFound{OperatorUid: ask.GetOperatorUid(), RequestId: ask.GetRequestId()}
 	options := source.DiscoverOptions{ResolveOffsets: ask.GetResolveOffsets(), NewAtFirstOffset: ask.GetNewAtFirstOffset(),

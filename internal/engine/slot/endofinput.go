@@ -7,8 +7,8 @@ import (
 )
 
 // finishUp ends an attempt whose input has ended (rule 8.2). It flushes all changes, waits for the last checkpoint, and waits until
-// the output is released and safe. Then it sends Finished and waits until that message is durable. It answers barriers until it
-// sends Finished.
+// the output is released and safe. Then it sends Finished and waits until that message is durable. Barriers are answered until
+// Finished is sent.
 func (a *attempt) finishUp(ctx context.Context) error {
 	if err := a.time.end(ctx); err != nil {
 		return err

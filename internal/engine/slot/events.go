@@ -86,7 +86,7 @@ func (a *attempt) handle(e event) error {
 		a.slot.ended = m.JobEnded
 		return a.end()
 	case *holdfastv1.HostMessage_Fenced:
-		// The reading goroutine passes this message on only if it names another attempt.
+		// The reading goroutine passes this message on only if the message names another attempt.
 		return a.end()
 	case *holdfastv1.HostMessage_Resume:
 		return a.resume(e.gen, m.Resume)

@@ -27,18 +27,18 @@ type openGet struct {
 	byHostClock, answered bool
 }
 
-// `fetch` requests every missing key and waits for the answers. No record is processed meanwhile, so no key is processed while its
-// Get is pending (rule 5.3). Between records, barriers are still answered.
+// `fetch` requests every missing key and waits for the answers. No record is processed meanwhile, so no key is processed while a
+// Get for that key is pending (rule 5.3). Between records, barriers are still answered.
 func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) error {
 	for {
 		l := a.slot.limits
-		// The keys may fill half of a message, which leaves room for their framing.
+		// The keys may fill half of a message, which leaves room for the framing.
 		request := a.store.NextRequest(l.getKeys, l.message/2)
 		if request == nil && !a.store.Waiting() {
 			return nil
 		}
 		if request == nil {
-			// Changes to these keys are in flight. Wait for their acknowledgements first.
+			// Changes to these keys are in flight. Wait until the changes are acknowledged.
 			if err := wait(ctx); err != nil {
 				return err
 			}
@@ -134,13 +134,13 @@ func (rt *Runtime) Pause(d time.Duration) error {
 // endWaitInRecord cleans up after a wait in the middle of a record. err is the result of that wait.
 func (a *attempt) endWaitInRecord(err error) error {
 	if err != nil {
-		// The changes of a half-processed record must not be flushed, whatever interrupted it.
+		// The changes of a half-processed record must not be flushed, whatever interrupted the record.
 		a.stopped = err
 		if errors.Is(err, errDrain) {
 			a.stopped = a.end()
 		}
 	}
-	// Taking messages from the inbox has cleared the attention flag. Set it again if the run must end after this record.
+	// Taking messages from the inbox has cleared the attention flag. Set the flag again if the run must end after this record.
 	if a.stopped != nil || len(a.deferred) > 0 || len(a.slot.queue) > 0 || a.time.overdue {
 		a.slot.inbox.poke()
 	}

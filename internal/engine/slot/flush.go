@@ -8,11 +8,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A `flusher` decides when the changes of the working copy go to the host, and sends them.
+// A `flusher` decides when the changes of the working copy go to the host, and sends those changes.
 type flusher struct {
 	store *workingcopy.Store
 	link  *uplink
-	// mostBytes limits the size of the unflushed changes, and `delay` limits their age.
+	// mostBytes limits the size of the unflushed changes, and `delay` limits the age of those changes.
 	mostBytes int
 	delay     time.Duration
 	// `active` is set during a flush. `left` is the number of changes that the flush still has to send. Changes that are made
@@ -23,8 +23,8 @@ type flusher struct {
 }
 
 // flushDelay returns how long a change may wait for its flush. The delay is longer with checkpoints, because no output then waits
-// for a flush. It is short enough to spread the work over a long checkpoint interval, and long enough to avoid flushing a key twice
-// within a short one.
+// for a flush. The delay is short enough to spread the work over a long checkpoint interval, and long enough to avoid flushing a
+// key twice within a short interval.
 func flushDelay(cfg *Config, checkpoints bool) time.Duration {
 	if checkpoints {
 		return 5 * cfg.FlushDelay
@@ -45,14 +45,14 @@ func (f *flusher) due() (time.Time, bool) {
 	return f.dirtySince.Add(f.delay), !f.dirtySince.IsZero() && !f.active
 }
 
-// sendSeal sends sealed changes while the window has room, and reports whether all of them are sent.
+// sendSeal sends sealed changes while the window has room, and reports whether all sealed changes are sent.
 func (f *flusher) sendSeal() bool {
 	for f.sendFrame() {
 	}
 	return f.store.SealDone()
 }
 
-// sendDue starts a flush if one is due, and continues it while the window has room.
+// sendDue starts a flush if one is due, and continues the flush while the window has room.
 func (f *flusher) sendDue() {
 	switch {
 	case !f.store.Dirty():
@@ -90,7 +90,8 @@ func (f *flusher) sendFrame() bool {
 	return true
 }
 
-// `pump` sends the sealed changes and their CheckpointReady, and then newer changes if they are due (rules 6.2 and 5.8).
+// `pump` sends the sealed changes and the corresponding CheckpointReady, and then newer changes if they are due (rules 6.2 and
+// 5.8).
 func (a *attempt) pump() {
 	if b := a.barriers.at(sealed); b == nil || a.flusher.sendSeal() && a.ready(b) {
 		a.flusher.sendDue()
@@ -112,8 +113,8 @@ func (a *attempt) acknowledge(through uint64) error {
 	return a.direct.release(through)
 }
 
-// endBatch makes the results of the records so far visible: at once with
-// checkpoints, otherwise once they are durable (rule 5.8).
+// endBatch makes the results of the records so far visible: at once with checkpoints, otherwise once the results are durable (rule
+// 5.8).
 func (a *attempt) endBatch(ctx context.Context) error {
 	a.totals.stale = true
 	a.shareTotals()

@@ -20,21 +20,21 @@ type event struct {
 	restored []*holdfastv1.OperatorState
 	// `inputs` receives the records that other subtasks send to the attempt of an Assign.
 	inputs *inputs
-	// `assigned` is a context that the inbox sets for an Assign. It is cancelled as soon as an event arrives that ends that
-	// attempt.
+	// `assigned` is a context that the inbox sets for an Assign. The context is cancelled as soon as an event arrives that ends
+	// that attempt.
 	assigned context.Context
 	fatal    error
 	// `lost` is set if the stream has ended, which also ends the attempt that was bound to the stream.
 	lost bool
 }
 
-// inbox is the queue of events. It has no bound, because the reading goroutine must never wait for user code (rule 3.4). It stays
-// small, because a host sends little besides answers.
+// inbox is the queue of events. It has no bound, because the reading goroutine must never wait for user code (rule 3.4). The queue
+// stays small, because a host sends little besides answers.
 type inbox struct {
 	mu     sync.Mutex
 	events []event
 	// `attention` is set while an event waits for the processing goroutine. That goroutine checks the flag after each record, where
-	// it can afford only one atomic load.
+	// only one atomic load is affordable.
 	attention atomic.Bool
 	wake      chan struct{}
 	// `stuck` is closed if an event that ends the attempt is not taken within `patience`. This means that user code is not
@@ -50,7 +50,7 @@ func newInbox() *inbox {
 	return &inbox{wake: make(chan struct{}, 1), stuck: make(chan struct{}), patience: stuckAfter, unassign: func() {}}
 }
 
-// stuckAfter is how long user code may keep running after its attempt has ended. After that, the slot fails with ErrStuck.
+// stuckAfter is how long user code may keep running after the attempt has ended. After that, the slot fails with ErrStuck.
 const stuckAfter = 10 * time.Second
 
 func (b *inbox) put(e event) {

@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// `inputs` is the queue of records that other subtasks have sent to an attempt (section 14 of the protocol). It is separate from
-// the inbox, so that events can overtake the records. The host bounds the queue's size.
+// `inputs` is the queue of records that other subtasks have sent to an attempt (section 14 of the protocol). This queue is separate
+// from the inbox, so that events can overtake the records. The host bounds the queue's size.
 type inputs struct {
 	token uint64
 	// `moved` is set if the chain has no source.
@@ -24,7 +24,7 @@ type inputs struct {
 
 func newInputs(token uint64) *inputs { return &inputs{token: token, more: make(chan struct{}, 1)} }
 
-// `put` appends an Input or a Watermark to the queue, which keeps them in order.
+// `put` appends an Input or a Watermark to the queue, which keeps both kinds of message in order.
 func (q *inputs) put(m *holdfastv1.HostMessage) {
 	q.mu.Lock()
 	q.queue = append(q.queue, m)
@@ -71,7 +71,8 @@ func startInputs(ctx context.Context, a *attempt) *poller {
 	return p
 }
 
-// `feed` converts inputs into batches, one batch ahead of the processing. The split of each record is the index of its edge.
+// `feed` converts inputs into batches, one batch ahead of the processing. The split of each record is the index of the edge on
+// which the record arrived.
 func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 	var room columnRoom
 	for b := p.takeEmpty(ctx); b != nil; b = p.takeEmpty(ctx) {

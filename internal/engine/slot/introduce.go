@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// introduceEvery is how often a slot tries to reach its local agent while its stream is connected to another node.
+// introduceEvery is how often a slot tries to reach its local agent while the slot's stream is connected to another node.
 const introduceEvery = 2 * time.Second
 
 // `introduce` announces this slot to the agent at the given socket, as soon as the agent answers. The leader then knows where the
@@ -25,7 +25,7 @@ func (s *session) introduce(ctx context.Context, socket string) {
 	}
 }
 
-// welcomedAt opens a stream that offers no operator, and closes it after the node's first answer.
+// welcomedAt opens a stream that offers no operator, and closes the stream after the node's first answer.
 func (s *session) welcomedAt(ctx context.Context, address string) bool {
 	conn, err := s.cfg.Dial(address)
 	if err != nil {

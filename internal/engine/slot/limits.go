@@ -23,7 +23,7 @@ func defaultLimits() limits {
 	}
 }
 
-// limitsFrom returns the limits in a Welcome, with defaults for those that the host omits.
+// limitsFrom returns the limits in a Welcome, with defaults for the limits that the host omits.
 func limitsFrom(w *holdfastv1.Welcome) limits {
 	out, l := defaultLimits(), w.GetLimits()
 	out.divides = w.GetDivides()

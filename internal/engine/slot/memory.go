@@ -24,7 +24,7 @@ type memoryShare struct {
 	evictedTo int
 }
 
-// `evict` shrinks the working copy to its configured size or, in the simple mode, to the memory that the node grants it. The caller
+// `evict` shrinks the working copy to the configured size or, in the simple mode, to the memory that the node grants. The caller
 // must not hold any entry across the call.
 func (m *memoryShare) evict() {
 	if m.account != nil {

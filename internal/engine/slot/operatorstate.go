@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// operatorSnapshot holds the operator state at a cut, or the error that prevented taking it.
+// operatorSnapshot holds the operator state at a cut, or the error that prevented taking the snapshot.
 type operatorSnapshot struct {
 	states   []*holdfastv1.OperatorState
 	declined *holdfastv1.Error
@@ -67,7 +67,7 @@ func (r *reader) restored(m *holdfastv1.RestoredOperatorState) {
 	r.begin()
 }
 
-// `begin` passes the assignment on once all of its operator state has arrived.
+// `begin` passes the assignment on once all of the attempt's operator state has arrived.
 func (r *reader) begin() {
 	g := r.assigning
 	if g.messages < g.assign.GetOperatorStateMessages() {

@@ -14,9 +14,9 @@ import (
 type Output struct {
 	W   io.Writer
 	Buf []byte
-	// Sink reports whether the records that W has accepted are safe. If Sink is nil, they count as written when W returns.
+	// Sink reports whether the records that W has accepted are safe. If Sink is nil, records count as written when W returns.
 	Sink Sink
-	// If Waits is set, a checkpoint waits until Sink has confirmed the records before its cut.
+	// If Waits is set, a checkpoint waits until Sink has confirmed the records before the checkpoint's cut.
 	Waits bool
 	// Large is set if Buf has grown for a large record. The buffer's memory is then not kept for reuse.
 	Large bool
@@ -32,7 +32,7 @@ func (o *Output) Empty() {
 
 // Sink is an attempt's view of a writer that works in the background.
 type Sink interface {
-	// Mark ends the current generation of written records, and returns its number.
+	// Mark ends the current generation of written records, and returns the generation's number.
 	Mark() uint64
 	// Safe returns the newest generation up to which no record can be lost. An error ends the attempt.
 	Safe() (uint64, error)

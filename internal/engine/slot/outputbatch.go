@@ -57,7 +57,7 @@ func (b *outputBatch) add(r *sink.Record, topic uint32, size int) {
 	b.addHeaders(b.records()-1, r.Headers)
 }
 
-// `stamp` sets the current time on the records that have no timestamp. It reads the clock once per batch, because one read costs a
+// `stamp` sets the current time on the records that have no timestamp. The clock is read once per batch, because one read costs a
 // quarter as much as all other work for a record.
 func (b *outputBatch) stamp() {
 	if len(b.unstamped) == 0 {

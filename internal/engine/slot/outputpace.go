@@ -6,7 +6,7 @@ import (
 )
 
 // leastBatch is the initial size, in bytes, of batches for other subtasks. Batches grow if an answer takes less time than `soon`,
-// and shrink if it takes more time than `late`. Both times exclude the round trip to the node.
+// and shrink if an answer takes more time than `late`. Both times exclude the round trip to the node.
 const soon, late, leastBatch = 100 * time.Millisecond, 500 * time.Millisecond, 512
 
 // `pace` limits the size of a batch for other subtasks. Batches stay small until the receivers have proved quick, because an

@@ -46,7 +46,7 @@ func (rt *Runtime) SampleFailed(operatorUID string, e *RecordError) {
 	})
 }
 
-// `peek` opens a tap, and sends its samples without waiting for the next regular heartbeat (rule 18.4).
+// `peek` opens a tap, and sends the tap's samples without waiting for the next regular heartbeat (rule 18.4).
 func (s *session) peek(ctx context.Context, gen uint64, p *holdfastv1.Peek) {
 	wait := time.Duration(p.GetWaitMs()) * time.Millisecond
 	s.samples.Tap(p.GetOperator()).Open(p.GetLimit(), wait)
@@ -68,7 +68,7 @@ func (s *session) sendSamples(ctx context.Context, gen uint64, wait time.Duratio
 	}
 }
 
-// addReports adds the reports of section 18 of the protocol to a heartbeat, if the host accepts them.
+// addReports adds the reports of section 18 of the protocol to a heartbeat, if the host accepts reports.
 func (s *session) addReports(h *holdfastv1.Heartbeat) {
 	if !s.takesReports.Load() {
 		return

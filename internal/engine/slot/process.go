@@ -62,7 +62,7 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	return nil
 }
 
-// sourceOpened records where the splits without a start offset begin (rule 4.3), and which topics they belong to.
+// sourceOpened records where the splits without a start offset begin (rule 4.3), and which topics those splits belong to.
 func (a *attempt) sourceOpened(p *polled) error {
 	a.opened = a.poller.reader.OpenSource()
 	copy(a.read.positions, p.Ends)
@@ -76,7 +76,8 @@ func (a *attempt) sourceOpened(p *polled) error {
 	return a.cutAwaited()
 }
 
-// processBatch processes the records in runs. A run ends with the batch, or earlier if an event arrives while its keys are collected.
+// processBatch processes the records in runs. A run ends with the batch, or earlier if an event arrives while the run's keys are
+// collected.
 func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 	a.slowTimer.Reset(slowBatch)
 	defer a.slowTimer.Stop()
@@ -99,8 +100,8 @@ func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 		}
 		a.runs.fetched(a.gets.lastID != asked)
 		if a.slow.Load() {
-			// The wait has cleared the attention flag that the timer set. Set it again, or the results of a slow batch would wait
-			// until the batch ends.
+			// The wait has cleared the attention flag that the timer set. Set the flag again, or the results of a slow batch would
+			// wait until the batch ends.
 			a.slot.inbox.poke()
 		}
 		took := time.Duration(0)

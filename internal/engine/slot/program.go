@@ -24,7 +24,7 @@ type Program interface {
 // Process, so Collect must not change state or write output.
 type Task interface {
 	// Collect runs the first step for the records of a run, and returns how many it has collected. If Runtime.Attention returns
-	// true, it may stop early, after at least one record.
+	// true, Collect may stop early, after at least one record.
 	Collect(run *Run) (int, error)
 	// LookUp finds the entries of all collected keys. It is called after the last Collect of a run.
 	LookUp() error
@@ -87,7 +87,7 @@ func (r *Run) TimestampMillis(i int) int64 {
 // SourceTimestamp is like TimestampMillis, but ignores a timestamp that the program has assigned.
 func (r *Run) SourceTimestamp(i int) int64 { return r.batch.TimestampMillis(r.from + i) }
 
-// Unreadable returns the error of record i if the source could not read it, and otherwise nil.
+// Unreadable returns the error of record i if the source could not read that record, and otherwise nil.
 func (r *Run) Unreadable(i int) error { return r.batch.Unreadable(r.from + i) }
 
 // Readable returns the number of records before the first one that the source could not read.
@@ -119,13 +119,14 @@ type Runtime struct {
 // Attention reports whether the attempt needs the task's goroutine for other work.
 func (rt *Runtime) Attention() bool { return rt.a.slot.inbox.attention.Load() }
 
-// MayGoOn reports whether the next record may be processed, with nothing to be done before it.
+// MayGoOn reports whether the next record may be processed, with nothing to be done first.
 func (rt *Runtime) MayGoOn() bool { return rt.a.mayGoOn() }
 
-// InUserCode reports whether user code is running, to distinguish its panics from panics in this package.
+// InUserCode reports whether user code is running, to distinguish panics in user code from panics in this package.
 func (rt *Runtime) InUserCode() bool { return rt.a.userCode }
 
-// LooksAtSizes reports whether lists and maps must be loaded before they grow, because one became too large in an earlier attempt.
+// LooksAtSizes reports whether lists and maps must be loaded before they grow, because a list or map became too large in an earlier
+// attempt.
 func (rt *Runtime) LooksAtSizes() bool { return rt.a.slot.cfg.LooksAtSizes.Load() }
 
 // Divides reports whether a list or map may exceed the size limit of a value. A single element or entry never may.
@@ -176,7 +177,7 @@ func (rt *Runtime) Reading() string {
 	return ""
 }
 
-// CoPartitioned reports whether the key group of a record is its partition.
+// CoPartitioned reports whether the key group of a record is the record's source partition.
 func (rt *Runtime) CoPartitioned() bool { return rt.a.assign.GetCoPartitioned() }
 
 // EventTime reports whether the job uses event time.
@@ -304,6 +305,6 @@ func (rt *Runtime) Restored() bool { return rt.a.assign.GetRestoredCheckpointId(
 // JobID returns the unique id of the job.
 func (rt *Runtime) JobID() string { return rt.a.slot.cfg.JobID }
 
-// LatestCompleted returns the newest checkpoint that was complete when the attempt began, or 0 if there was none. It may be newer
-// than the checkpoint that the attempt restored.
+// LatestCompleted returns the newest checkpoint that was complete when the attempt began, or 0 if there was none. That checkpoint
+// may be newer than the checkpoint that the attempt restored.
 func (rt *Runtime) LatestCompleted() uint64 { return rt.a.assign.GetLatestCompletedId() }

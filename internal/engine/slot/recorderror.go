@@ -144,7 +144,7 @@ func (e *RecordError) Metadata() map[string]string {
 	return m
 }
 
-// `blame` adds the record and the operator to a failure of user code. An error that already names them, or that no record has
+// `blame` adds the record and the operator to a failure of user code. An error that already names both, or that no record has
 // caused, is returned unchanged.
 func (a *attempt) blame(err error, stack string) error {
 	var f *failure

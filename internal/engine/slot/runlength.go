@@ -3,7 +3,7 @@ package slot
 import "time"
 
 // A run is a group of records that are collected before they are processed. Runs are normally short, so that the records' state
-// stays in the CPU cache. If runs have to wait for missing keys, they grow up to longRun records, so that one Get fetches more
+// stays in the CPU cache. If runs have to wait for missing keys, the runs grow up to longRun records, so that one Get fetches more
 // keys.
 const (
 	shortRun = 512

@@ -147,7 +147,7 @@ func (s *session) connect(ctx context.Context, address string) error {
 		return fmt.Errorf("dial %s: %w", address, err)
 	}
 	defer conn.Close()
-	// The watchdog ends the stream if the host stops answering. Welcome and each heartbeat echo reset it (rule 3.3).
+	// The watchdog ends the stream if the host stops answering. Welcome and each heartbeat echo reset the watchdog (rule 3.3).
 	watchdog := time.AfterFunc(defaultSessionTimeout, func() {
 		cancel(errors.New("the node does not answer"))
 	})
@@ -212,7 +212,7 @@ func (s *session) detach() {
 }
 
 // `send` sends a message on stream gen, and returns false if that stream has ended. A true result does not mean that the message
-// has arrived, so callers keep important messages until they are acknowledged.
+// has arrived, so callers keep important messages until those messages are acknowledged.
 func (s *session) send(gen uint64, m *holdfastv1.OperatorMessage) bool {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()

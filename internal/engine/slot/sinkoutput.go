@@ -18,7 +18,7 @@ import (
 const outputBytes, edgeBytes = 256 << 10, 512 << 10
 
 // SinkOutput sends the records of a sink whose output the host publishes (section 12 of the protocol), or the records for other
-// subtasks (section 14). It belongs to an attempt, and to the goroutine of its user code.
+// subtasks (section 14). A SinkOutput belongs to an attempt, and to the goroutine that runs the attempt's user code.
 type SinkOutput struct {
 	a *attempt
 	// `name` describes the output in error messages.
@@ -40,8 +40,8 @@ type SinkOutput struct {
 	origin Origin
 }
 
-// SinkOutput returns the output of a sink of the chain. Records may name any of the given topics; those that name none go to the
-// first.
+// SinkOutput returns the output of a sink of the chain. Records may name any of the given topics. A record that names no topic goes
+// to the first topic.
 func (rt *Runtime) SinkOutput(operatorUID string, topics []string) (*SinkOutput, error) {
 	sinks := rt.a.assign.GetSinks()
 	i := slices.IndexFunc(sinks, func(s *holdfastv1.SinkId) bool { return s.GetOperatorUid() == operatorUID })

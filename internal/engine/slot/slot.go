@@ -1,9 +1,9 @@
 // Package slot implements the client side of one stream of OperatorService.Run. A slot opens the stream, keeps it alive, runs at
-// most one attempt of a subtask on it, and resumes that attempt when the stream breaks. docs/protocol.md is the specification, and
-// comments cite its rules by number.
+// most one attempt of a subtask on that stream, and resumes that attempt when the stream breaks. docs/protocol.md is the
+// specification, and comments cite its rules by number.
 //
 // A slot has four goroutines. One owns the attempt and runs user code, one opens and reads streams, one sends heartbeats, and one
-// polls the source. They communicate through an inbox, and through a session that knows which stream is current.
+// polls the source. The goroutines communicate through an inbox, and through a session that knows which stream is current.
 package slot
 
 import (
@@ -36,7 +36,7 @@ type Config struct {
 	TaskSlots uint32
 	// Release is set for a program that attaches to another program's job.
 	Release string
-	// Process describes the process for display, and LogLines buffers its log lines for the host. Either may be nil.
+	// Process describes the process for display, and LogLines buffers the process's log lines for the host. Either may be nil.
 	Process  *holdfastv1.Process
 	LogLines *probe.Log
 	// Sources maps operator uids to sources.
@@ -45,8 +45,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// Busy counts the slots of the process that have an attempt.
 	Busy *atomic.Int32
-	// LooksAtSizes is set once the host has rejected a flush because a value was too large, and the record that caused it is
-	// unknown.
+	// LooksAtSizes is set once the host has rejected a flush because a value was too large, and the record that produced the value
+	// is unknown.
 	LooksAtSizes *atomic.Bool
 	// Began is called when an attempt begins, and Failed when an attempt fails.
 	Began, Failed func()
@@ -56,7 +56,7 @@ type Config struct {
 	Memory *budget.Budget
 	// Embedder is nil outside a node.
 	Embedder Embedder
-	// DirtyBytes is the size of unflushed changes that forces a flush. Processing pauses until some of them are sent.
+	// DirtyBytes is the size of unflushed changes that forces a flush. Processing pauses until some of the changes are sent.
 	DirtyBytes int
 	// FlushDelay is how old the oldest unflushed change may get.
 	FlushDelay time.Duration
@@ -98,7 +98,7 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// ErrStuck means that user code has not returned although its attempt has ended. The slot's goroutine keeps running until that code
+// ErrStuck means that user code has not returned although the attempt has ended. The slot's goroutine keeps running until that code
 // returns.
 var ErrStuck = errors.New("user code has not returned although its attempt has ended")
 
@@ -122,8 +122,8 @@ type Slot struct {
 	queue []event
 	// `next` is an assignment that waits until the previous attempt has ended.
 	next *assignment
-	// lastFailed and lastFinished are the last attempts that failed and finished. They are used to answer a resume that arrives
-	// after the end of its attempt.
+	// lastFailed and lastFinished are the last attempts that failed and finished. These fields are used to answer a resume for an
+	// attempt that has already ended.
 	lastFailed   *failedAttempt
 	lastFinished uint64
 	ended        *holdfastv1.JobEnded
@@ -284,8 +284,8 @@ func (s *Slot) handleStandby(e event) {
 	}
 }
 
-// refuseResume answers a resume that has arrived after the end of its attempt. Without an answer, the host would wait for an attempt
-// that nobody runs.
+// refuseResume answers a resume for an attempt that has already ended. Without an answer, the host would wait for an attempt that
+// nobody runs.
 func (s *Slot) refuseResume(gen uint64, r *holdfastv1.Resume) {
 	if r.GetAttempt() == s.lastFinished {
 		return

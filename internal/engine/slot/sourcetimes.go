@@ -19,11 +19,11 @@ type sourceTimes struct {
 	toldAt time.Time
 	// `last` is set once every record is processed. `starved` is set while the source has no record ready.
 	last, starved bool
-	// `watched` is set if a split's end may move although no record is read from it.
+	// `watched` is set if a split's end may move although no record is read from the split.
 	watched bool
 	// `own` is set if the program assigns the timestamps.
 	own bool
-	// starvedAt is when the source last ran out of records. It is used for a table that does not know where it ends.
+	// starvedAt is when the source last ran out of records. This time is used for a table whose end is unknown.
 	starvedAt time.Time
 	// `loads` is set for the source of a table. Such a source reports no timestamps until each split has been read to its end, so
 	// that the join waits.
@@ -43,7 +43,7 @@ type sourceTimes struct {
 // counts as fully read.
 const tableSilence = time.Second
 
-// LoadsTable declares that the source is a table. Call it while the task is being created.
+// LoadsTable declares that the source is a table. Call LoadsTable while the task is being created.
 func (rt *Runtime) LoadsTable() { rt.a.time.source.loads = true }
 
 // splitTime holds the event-time progress of a split, and the values last sent to the host.
@@ -62,7 +62,7 @@ type splitTime struct {
 // splitProgress is a split's part of SourceTimes.
 type splitProgress struct {
 	// `max` is the highest timestamp processed, or noTime if there was none. `shown` is the same, except that a timestamp ahead of
-	// the clock counts as the time at which it was read.
+	// the clock counts as the time at which the record was read.
 	max, shown               int64
 	atEnd, unordered, vacant bool
 }
@@ -95,8 +95,8 @@ func (s *sourceTimes) listed(l source.Listing) {
 	}
 }
 
-// lookAtEnds determines which splits have been read to their ends. It returns false if the source does not know its ends, in which
-// case the result is a guess.
+// lookAtEnds determines which splits have been read to their ends. lookAtEnds returns false if the source does not know where the
+// splits end, in which case the result is a guess.
 func (s *sourceTimes) lookAtEnds() (knows bool) {
 	var ends []int64
 	ends, s.watched = s.a.opened.RecentEnds(time.Time{})
@@ -200,7 +200,7 @@ func (t *timing) resume() {
 	t.source.tell(true)
 }
 
-// OwnTimestamps declares that the program assigns the timestamps. Call it while the task is being created.
+// OwnTimestamps declares that the program assigns the timestamps. Call OwnTimestamps while the task is being created.
 func (rt *Runtime) OwnTimestamps() { rt.a.time.source.own = true }
 
 // forgetTimes clears the timestamps that the program has assigned, at the start of a run.

@@ -106,8 +106,8 @@ func (r *readPositions) reached(ends []int64) bool {
 	return true
 }
 
-// addSplits adds splits that were discovered after the attempt began (rule 4.7). Every later cut includes their positions, and
-// their records arrive in later batches.
+// addSplits adds splits that were discovered after the attempt began (rule 4.7). Every later cut includes the positions of the new
+// splits, and the records of those splits arrive in later batches.
 func (a *attempt) addSplits(m *holdfastv1.AddSplits) {
 	var added []source.Split
 	for _, p := range m.GetSplits() {

@@ -45,8 +45,8 @@ func (p *progress) turn(to activity) {
 	p.times.turn(to)
 }
 
-// waitsFor classifies a wait between two records. The attempt waits for room for its output, for state (which counts as work), or
-// for records.
+// waitsFor classifies a wait between two records. The attempt waits for room for output, for state (which counts as work), or for
+// records.
 func (a *attempt) waitsFor() activity {
 	switch {
 	case a.barriers.halts():

@@ -153,7 +153,8 @@ func (t *timing) passEventTime(ctx context.Context, next *holdfastv1.Watermark, 
 	return nil
 }
 
-// passOperator fires the timers of one operator. Pending revisions come first, since the other timers may discard their windows.
+// passOperator fires the timers of one operator. Pending revisions come first, since the other timers may discard the windows that
+// are to be revised.
 func (t *timing) passOperator(ctx context.Context, o *Timed, next *holdfastv1.Watermark, revise, inRun bool) error {
 	data := o.timers[DataTime]
 	first := next != nil && o.Watermark == math.MinInt64 // restored revisions need the time at which they were pending

@@ -24,7 +24,7 @@ const (
 var TimerStates = [...]string{EventTime: "$event-time", ProcessingTime: "$processing-time", DataTime: "$data-time"}
 
 // Earliest is the time of timers that fire as soon as possible. The timer of a pending revision uses this time to fire at the end
-// of the batch. The timer of values that wait for a table uses it to fire once the table is read.
+// of the batch. The timer of values that wait for a table uses this time to fire once the table is read.
 const Earliest = math.MinInt64 + 1
 
 // Timed is an operator that uses watermarks or timers.
@@ -60,7 +60,7 @@ type Timed struct {
 	timers [len(TimerStates)]*workingcopy.Timers
 }
 
-// AddTimed registers an operator that uses watermarks or timers. Call it while the task is being created.
+// AddTimed registers an operator that uses watermarks or timers. Call AddTimed while the task is being created.
 func (rt *Runtime) AddTimed(o *Timed) {
 	o.rt, o.Watermark, o.DataTime = rt, math.MinInt64, math.MinInt64
 	o.firedThrough = math.MinInt64
@@ -68,7 +68,8 @@ func (rt *Runtime) AddTimed(o *Timed) {
 	rt.a.time.operators = append(rt.a.time.operators, o)
 }
 
-// UseTimers gives the operator the timers that are stored under its uid. Clusters before version 8 have no data-time timers.
+// UseTimers gives the operator the timers that are stored under the operator's uid. Clusters before version 8 have no data-time
+// timers.
 func (o *Timed) UseTimers(operatorUID string) error {
 	a := o.rt.a
 	for _, id := range a.assign.GetStateIds() {
@@ -180,8 +181,8 @@ func (rt *Runtime) UnstampedThrough(operatorUID string) int64 {
 }
 
 // HasRoom reports whether an operator may store more provisional values, given the number of bytes that such values already occupy.
-// It returns false from half of the state's size limit onwards, because in a burst of results the host's own warning may come too
-// late.
+// HasRoom returns false once half of the state's size limit is used, because in a burst of results the host's own warning may come
+// too late.
 func (rt *Runtime) HasRoom(used int) bool {
 	most := rt.a.assign.GetMaxStateBytes()
 	return !rt.a.time.passed.GetStateNearLimit() && (most == 0 || uint64(used) < most/2)

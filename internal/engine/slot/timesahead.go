@@ -11,8 +11,8 @@ import (
 // earliest first (rule 15.8).
 type timesAhead []timeAhead
 
-// timeAhead is a time announced by the host. The source reaches that time once it has processed all records that its splits held at
-// the moment of the announcement.
+// timeAhead is a time announced by the host. The source reaches that time once it has processed all records that the source's
+// splits held at the moment of the announcement.
 type timeAhead struct {
 	ms   int64
 	said time.Time
@@ -33,7 +33,7 @@ func (a *attempt) watermarkCame(w *holdfastv1.Watermark) {
 	}
 }
 
-// timeAtEnd removes the announced times that the source has reached, and returns the newest of them, or nil.
+// timeAtEnd removes the announced times that the source has reached, and returns the newest of those times, or nil.
 func (s *sourceTimes) timeAtEnd() (ms *int64) {
 	for i := range s.ahead {
 		if t := &s.ahead[i]; t.ends == nil {

@@ -38,12 +38,12 @@ func (s *sourceTimes) note(i, to int) {
 	}
 }
 
-// plausibleFromMs is the earliest time that counts as plausible, in 2001. If converting a timestamp from another unit puts it
-// between this time and the clock, the timestamp is probably in the wrong unit.
+// plausibleFromMs is the earliest time that counts as plausible, in 2001. If converting a timestamp from another unit puts the
+// timestamp between this time and the clock, the timestamp is probably in the wrong unit.
 const plausibleFromMs = 1e12
 
 // isTooFarAhead warns about a timestamp that is more than a day ahead of the clock, and reports whether the watermark must ignore
-// it.
+// that timestamp.
 func (s *sourceTimes) isTooFarAhead(i int, now int64) bool {
 	at, strict, hint := s.a.records.time(i), s.a.assign.GetStrictTime(), ""
 	for unit, perMs := range map[string]int64{"microseconds": 1e3, "nanoseconds": 1e6} {

@@ -29,7 +29,7 @@ func (rt *Runtime) Noticed(operatorUID, kind string) bool {
 	return rt.a.totals.noticed(operatorUID, kind)
 }
 
-// Notice logs the first notice of a kind for an operator, and keeps it for `holdfast describe`.
+// Notice logs the first notice of a kind for an operator, and keeps the notice for `holdfast describe`.
 func (rt *Runtime) Notice(operatorUID, kind, text string) { rt.a.notice(operatorUID, kind, text) }
 
 // Note is like Notice, but does not log the text, because the caller does.

@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Begin starts a span, ended by Commit, in which UndoTo can roll back changes of state and of published output. A span covers one record or
-// timer, or one round of them.
+// Begin starts a span, ended by Commit, in which UndoTo can roll back changes of state and of published output. A span covers one
+// record or timer, or one round of records or timers.
 func (rt *Runtime) Begin() {
 	rt.a.store.Begin()
 	for _, o := range rt.a.published.outputs {

@@ -6,8 +6,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A `frame` is an unacknowledged Flush, CheckpointReady or Finished message. It is kept so that it can be sent again under a new
-// token (rule 7.2).
+// A `frame` is an unacknowledged Flush, CheckpointReady or Finished message. A frame is kept so that the message can be sent again
+// under a new token (rule 7.2).
 type frame struct {
 	seq     uint64
 	message *holdfastv1.OperatorMessage

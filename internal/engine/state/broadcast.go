@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Broadcast is a map in the memory of the subtask. Checkpoints write it as a whole.
+// Broadcast is a map in the memory of the subtask. Checkpoints store the map as a whole.
 type Broadcast[K, V any] struct {
 	op        *chain.Operator
 	name      string

@@ -105,7 +105,8 @@ func declare(op *chain.Operator, d declaration) (int, error) {
 	return op.Declare(d.descriptor(), d.rules())
 }
 
-// Describe returns the descriptor and the codec of a keyed state without declaring it. For a map, keyType is the type of its keys.
+// Describe returns the descriptor and the codec of a keyed state without declaring the state. For a map, keyType is the type of the
+// map's keys.
 func Describe[T any](s Spec[T], kind holdfastv1.StateKind, keyType string) (*holdfastv1.StateDescriptor, statecodec.Codec[T], error) {
 	c, err := statecodec.Versioned(s.Version, s.Migrations)
 	d := declaration{name: s.Name, kind: kind, typ: c.Name, keyType: keyType, version: s.Version, migrates: c.Migrates, ttl: s.TTL}

@@ -14,7 +14,7 @@ import (
 
 // A list or map that has outgrown one value is called divided. It is read in parts: one map entry at a time, or in pages.
 
-// `cell` ensures that the entry e has loaded the given key of its map. The map may be divided.
+// `cell` ensures that the given map key is loaded into entry e. The map may be divided.
 func cell(op *chain.Operator, e workingcopy.Entry, key string) error {
 	if !e.Divided() || e.MapKnows(key) {
 		return nil
@@ -45,8 +45,8 @@ func pages(op *chain.Operator, e workingcopy.Entry) iter.Seq2[[]byte, error] {
 	}
 }
 
-// dividedEntries iterates over the encoded keys and values of a divided map, in key order. It sees the map as it was at the time of
-// the call. Pages are fetched as the iteration reaches them.
+// dividedEntries iterates over the encoded keys and values of a divided map, in key order. The iteration sees the map as it was at
+// the time of the call. Pages are fetched as the iteration proceeds.
 func dividedEntries(op *chain.Operator, e workingcopy.Entry, ttl bool) iter.Seq2[statevalue.Entry, error] {
 	known := e.Cells()
 	keys := slices.Sorted(maps.Keys(known))

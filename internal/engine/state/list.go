@@ -83,7 +83,7 @@ func (s *List[T]) AddAll(values ...T) error {
 	return s.wrap("add", err)
 }
 
-// Update replaces the whole list. An empty slice clears it.
+// Update replaces the whole list. An empty slice clears the list.
 func (s *List[T]) Update(values []T) error {
 	if len(values) == 0 {
 		return s.Clear()

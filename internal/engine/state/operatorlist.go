@@ -9,12 +9,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// OperatorList is a list in the memory of the subtask. Checkpoints write it as a whole.
+// OperatorList is a list in the memory of the subtask. Checkpoints store the list as a whole.
 type OperatorList[T any] struct {
 	op    *chain.Operator
 	name  string
 	codec statecodec.Codec[T]
-	// `list` is the encoded list. Its bytes are never changed in place, because a snapshot shares them.
+	// `list` is the encoded list. Its bytes are never changed in place, because a snapshot shares those bytes.
 	list []byte
 	item []byte
 }
@@ -67,7 +67,7 @@ func (s *OperatorList[T]) AddAll(values ...T) error {
 	return s.wrap("add", err)
 }
 
-// Update replaces the whole list. An empty slice clears it.
+// Update replaces the whole list. An empty slice clears the list.
 func (s *OperatorList[T]) Update(values []T) error {
 	list, err := s.encode(nil, values)
 	if err == nil {

@@ -74,7 +74,7 @@ func (s *Raw) readMap(add func([]byte) error) error {
 	return s.op.Runtime.Err()
 }
 
-// Set replaces the state of the current key; nil clears it.
+// Set replaces the state of the current key; nil clears the state.
 func (s *Raw) Set(value []byte) error {
 	switch {
 	case s.Value != nil && value == nil:
@@ -111,7 +111,7 @@ func (s *Raw) Read() (value []byte, found bool, err error) {
 	return value, found, nil
 }
 
-// Each calls the function `add` with each element of the current key's list, or with each key and value of its map.
+// Each calls the function `add` with each element of the current key's list, or with each key and value of the current key's map.
 func (s *Raw) Each(add func([]byte) error) (err error) {
 	switch e := s.op.Current[s.index]; {
 	case s.List == nil:

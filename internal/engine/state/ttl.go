@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// TTL says how long the values of a state live. Unless Set is true, they never expire.
+// TTL says how long the values of a state live. Unless Set is true, values never expire.
 type TTL struct {
 	Set      bool
 	Duration time.Duration

@@ -7,7 +7,8 @@ import (
 	"reflect"
 )
 
-// `watched` is how many of a state's first values Watch checks for lost data, by decoding them right after encoding.
+// `watched` is the number of values that Watch checks for lost data. Watch checks the first values of a state, by decoding each one
+// right after encoding it.
 const watched = 100
 
 // Watch returns a codec that calls the function `tell` once if encoding/json loses a part of a value, such as an unexported field.
@@ -54,11 +55,11 @@ func EncodeIntact[T any](c Codec[T], v T) ([]byte, error) {
 	return out, nil
 }
 
-// A `comparison` compares a value with the result of encoding and decoding it. If `exact` is set, it also compares strings, and
-// fields that are not meant to be stored.
+// A `comparison` compares a value with the result of encoding and decoding it. If `exact` is set, the comparison also covers
+// strings, and fields that are not meant to be stored.
 type comparison struct{ exact bool }
 
-// readAgain decodes a freshly encoded value, and returns an error if later records could not read it.
+// readAgain decodes a freshly encoded value, and returns an error if later records could not read the value.
 func readAgain[T any](b []byte) (back T, err error) {
 	if err = json.Unmarshal(b, &back); err != nil {
 		err = fmt.Errorf("encoding/json can encode this value but cannot decode it: %w", err)

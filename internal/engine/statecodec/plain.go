@@ -45,7 +45,7 @@ func decoded(f reflect.StructField) bool {
 	return f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct
 }
 
-// sharedPart is a pointer, slice, array or map within a variable, with its unsharer.
+// sharedPart is a pointer, slice, array or map within a variable, with the unsharer for that part.
 type sharedPart struct {
 	value   reflect.Value
 	unshare func(reflect.Value)
@@ -139,8 +139,8 @@ func fieldsUnsharer(t reflect.Type) func(reflect.Value) {
 	}
 }
 
-// roundTrips reports whether each value of a copyable type is decoded exactly as it was encoded, provided that its strings are
-// UTF-8. When in doubt, it returns false.
+// roundTrips reports whether each value of a copyable type is decoded exactly as it was encoded, provided that the value's strings
+// are UTF-8. When in doubt, roundTrips returns false.
 func roundTrips(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Pointer: // a pointer to nil comes back as nil

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// The value of each record in a topic between two parts of a job begins with its origin: the job that emitted the record, and the
-// newest checkpoint whose cut preceded the record. DESIGN.md, "Through a topic", says why.
+// The value of each record in a topic between two parts of a job begins with the record's origin: the job that emitted the record,
+// and the newest checkpoint whose cut preceded the record. DESIGN.md, "Through a topic", says why.
 
 const (
 	nullValue, someValue = 1, 2 // the first byte
@@ -44,7 +44,7 @@ var errForeign = errors.New("another producer has written this record to the top
 // records up to the snapshot's cut, and emits the later records itself.
 type lineage struct {
 	job string
-	// `before` maps each earlier job to the cut up to which its records are read.
+	// `before` maps each earlier job to the cut up to which that job's records are read.
 	before map[string]uint64
 	// `state` stores those cuts and this job's newest cut, under keys made by originKey.
 	state *state.Broadcast[string, int64]

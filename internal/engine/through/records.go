@@ -43,7 +43,7 @@ func passTo[K, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
 }
 
 // revisionHeader marks a record that derives from a revised window result. timestampHeader holds a value's timestamp, in decimal
-// milliseconds, if Kafka would reject it as the record's timestamp.
+// milliseconds, if Kafka would reject that time as the record's timestamp.
 const revisionHeader, timestampHeader = "__holdfast.revision", "__holdfast.timestamp"
 
 // recordWriter converts each value into a Kafka record.
@@ -148,7 +148,7 @@ func readThrough[T any](b *chain.Builder, o *chain.Output[T]) (func(*slot.Run) (
 }
 
 // readHeaders restores the timestamp that the i-th record of a run had before it passed through the topic. If the record is a
-// revision, readHeaders marks it as such.
+// revision, readHeaders marks the record as a revision.
 func readHeaders(r source.Record, run *slot.Run, i int) {
 	at := r.TimestampMillis
 	for _, h := range r.Headers() {

@@ -23,7 +23,7 @@ type Topic interface {
 	Sink(sink.DeliveryGuarantee) sink.Sink
 }
 
-// Add adds a sink that writes a keyed stream to a topic, and a source that reads it back.
+// Add adds a sink that writes a keyed stream to a topic, and a source that reads the stream back.
 func Add[K, T any](s *chain.KeyedStream[K, T], topic Topic) *chain.KeyedStream[K, T] {
 	env, of := s.Base.Graph, s.Base.Out().Node.UID
 	if chain.IsNilValue(topic) {
@@ -81,8 +81,8 @@ func (t *topicSink) Open(ctx context.Context, options sink.OpenOptions) (sink.Wr
 	return t.sink().Open(ctx, options)
 }
 
-// NoteEnds finds the parts of the job that have ended, so that the sources which read their topics can end too. The result `soon`
-// reports that a part is about to end.
+// NoteEnds detects when the part of the job that writes a topic has ended, so that the source that reads the topic can end too. The
+// result `soon` reports that a part is about to end.
 func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
 	for _, n := range g.Nodes {
 		to, ok := n.SinkConnector().(*topicSink)

@@ -1,4 +1,4 @@
-// Package waiting keeps records from overtaking the event timers of their key (rule 15.12 of docs/protocol.md).
+// Package waiting keeps a record from overtaking the event timers of the same key (rule 15.12 of docs/protocol.md).
 //
 // Records can be far ahead of the watermark. A function that got such a record at once could move or delete a timer that was due
 // before that record.
@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// State is the map that holds the event timers of a key and the records that wait for them. Its entries are, in big endian:
+// State is the map that holds the event timers of a key and the records that wait for those timers. The map's entries are, in big
+// endian:
 //
 //	timer:  0 | time with its sign bit flipped, 8 bytes | name                        -> nothing
 //	record: 1 | time with its sign bit flipped, 8 bytes | number of arrival, 8 bytes  -> flags, 1 byte | value
@@ -61,7 +62,7 @@ type queue struct {
 }
 
 // Open declares the state for waiting records, and returns nil if the job does not have that state. A job in strict time has the
-// state only if an earlier version had it.
+// state only if an earlier version declared the state.
 func Open(op *chain.Operator, strictTime bool) (chain.Waiting, error) {
 	if op.Runtime != nil && !op.Runtime.HasState(op.UID, State) {
 		return nil, nil
@@ -97,7 +98,7 @@ func (q *queue) first() (e workingcopy.Entry, timer, record []byte, err error) {
 	return e, timer, record, nil
 }
 
-// keyAt returns the map key at a cursor if it belongs to an entry of the given kind, and otherwise nil.
+// keyAt returns the map key at a cursor if that key belongs to an entry of the given kind, and otherwise nil.
 func keyAt(c workingcopy.Cursor, kind byte) []byte {
 	if !c.Valid() || len(c.Key()) == 0 || c.Key()[0] != kind {
 		return nil
@@ -225,7 +226,8 @@ func (q *queue) Fits(valueBytes int) bool {
 	return valueBytes < mostKeyBytes && q.op.Runtime.CheckValueBytes(valueBytes+entryBytes) == nil
 }
 
-// forgetPastTimers removes the timers that the watermark has passed. They are about to fire, or someone has deleted them from a savepoint.
+// forgetPastTimers removes the timers that the watermark has passed. Those timers are about to fire, or were deleted from a
+// savepoint.
 func (q *queue) forgetPastTimers() error {
 	for {
 		_, timer, _, err := q.first()

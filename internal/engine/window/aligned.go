@@ -37,8 +37,8 @@ func Later(at, duration int64) int64 {
 	return at + duration
 }
 
-// Aligned computes tumbling and sliding windows, which start at the same times for all keys. It cuts time into slices, so that
-// each window consists of whole slices. It is not safe for concurrent use.
+// Aligned computes tumbling and sliding windows, which start at the same times for all keys. Aligned cuts time into slices, so that
+// each window consists of whole slices. An Aligned is not safe for concurrent use.
 type Aligned struct {
 	size, slide, offset int64
 	// `step` is the length of a slice, except for slices that contain a change of the zone's UTC offset.

@@ -13,8 +13,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// tableJoinAsOf joins each value with the row that its key had at the value's timestamp, once the watermark has reached that time.
-// If data time has not reached that time yet, the value stays in state with a flag, and is joined again if its row changes.
+// tableJoinAsOf joins each value with the row that was current for the value's key at the value's timestamp, once the watermark has
+// reached that time. If data time has not reached that time yet, the value stays in state with a flag, and is joined again if the
+// matching row changes.
 type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	join    Pairing[L, R, OUT]
 	value   func(ROW) *R
@@ -90,7 +91,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 	return errors.Join(j.time.Set(slot.DataTime, at, true), j.time.Named(joinTimers+strconv.FormatInt(at, 10)).RegisterEventTimeTimer(Later(reached, 1)))
 }
 
-// joinAtOnce joins a provisional value behind the watermark, and then withdraws the results of its earlier versions.
+// joinAtOnce joins a provisional value behind the watermark, and then withdraws the results of the value's earlier versions.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAtOnce(w timed[L], out *chain.Collector[OUT]) error {
 	if err := j.keepJoined(w); err != nil {
 		return err
@@ -319,7 +320,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool
 	return j.join.emit(j.op, w.v, row, at, nil, out)
 }
 
-// giveUp discards all versions of the row up to the given time, except the newest. It discards the newest too if that is a
+// giveUp discards all versions of the row up to the given time, except the newest. The newest version is discarded too if it is a
 // deletion.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) giveUp(through int64) error {
 	for {

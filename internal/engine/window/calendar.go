@@ -7,7 +7,7 @@ import (
 
 const (
 	week = 7 * 24 * time.Hour
-	// firstMonday is the time from the start of 1970 to its first Monday.
+	// firstMonday is the time from the start of 1970 to the first Monday of that year.
 	firstMonday = 4 * 24 * time.Hour
 	// shortestMonth is the length of the shortest month. The offset of monthly windows must be smaller, so that each window begins
 	// in its own month.
@@ -41,8 +41,8 @@ func newMonths(months int, offset time.Duration, zone *time.Location) (*Aligned,
 	return a, err
 }
 
-// monthsAt returns the window of months that contains t. Like a day, such a window begins when the local clock first shows its
-// start, or skips over it.
+// monthsAt returns the window of months that contains t. Like a day, such a window begins when the local clock first shows the
+// window's start time, or skips over that time.
 func (a *Aligned) monthsAt(t int64) Window {
 	year, month, _ := time.UnixMilli(t + a.utcOffset(t) - a.offset).UTC().Date()
 	begin := func(month time.Month) int64 {

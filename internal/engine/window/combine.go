@@ -66,7 +66,7 @@ func (c *combiner[T, ACC, OUT]) Accumulate(dst, old []byte, v T) ([]byte, error)
 	return c.contents.Accumulate(dst, old, v, 0)
 }
 
-// takeCombined handles a combined record, which represents several values. v is the first of them.
+// takeCombined handles a combined record, which represents several values. v is the first of those values.
 func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
 	inTime, err := false, error(nil)
 	if c.Form == w.op.Node.BuiltIn.Combining.Form {

@@ -21,11 +21,12 @@ type Contents[T, V any] interface {
 	Accumulate(dst, old []byte, v T, place int64) ([]byte, error)
 	// Merge appends the combined accumulator of several parts to dst.
 	Merge(dst []byte, parts []Part) ([]byte, error)
-	// SetAside returns the stored form of a provisional value, which stays out of all accumulators until it is final.
+	// SetAside returns the stored form of a provisional value, which is not added to any accumulator until it is final.
 	SetAside(v T) ([]byte, error)
 	// Include is like Accumulate, for a value that was set aside.
 	Include(dst, old []byte, in provisional.Input) ([]byte, error)
-	// Result returns the result for parts and provisional inputs. Together they hold the values whose positions are in [from, to).
+	// Result returns the result for parts and provisional inputs. Together, `parts` and `inputs` hold the values whose positions
+	// are in [from, to).
 	Result(parts []Part, inputs []provisional.Input, from, to int64) (V, error)
 	// Drop deletes the values whose positions are in [from, to).
 	Drop(from, to int64) error
@@ -35,7 +36,7 @@ type Contents[T, V any] interface {
 type DeferredContents interface {
 	// Bind gives the contents access to the state that holds the accumulators.
 	Bind(stored StoredParts)
-	// Settle adds the collected values only if a result requires them. Flush always adds them.
+	// Settle adds the collected values only if a result requires those values. Flush adds the values unconditionally.
 	Settle() error
 	Flush() error
 	// Accumulators decodes a result for a dead letter.
@@ -240,7 +241,7 @@ func (r *Reduced[T]) Result(parts []Part, inputs []provisional.Input, _, _ int64
 // Drop implements Contents.
 func (r *Reduced[T]) Drop(int64, int64) error { return nil }
 
-// Listed stores the values individually. The accumulator counts them.
+// Listed stores the values individually. The accumulator counts the values.
 type Listed[T any] struct{ values *timeline[T] }
 
 // ElementsState names the state that holds the individual values of windows whose function gets all values.

@@ -13,10 +13,11 @@ import (
 )
 
 // intervalJoin joins values whose timestamps are within an interval of each other. Each value is stored until data time shows that
-// no partner can arrive. A left value without a partner is emitted as soon as the watermark passes its interval, and is withdrawn
-// if a partner arrives after all.
+// no partner can arrive. A left value without a partner is emitted as soon as the watermark passes the end of the value's interval,
+// and is withdrawn if a partner arrives after all.
 //
-// A provisional value is stored with the other values. When it is withdrawn, the value is removed and its pairs are withdrawn too.
+// A provisional value is stored with the other values. When a provisional value is withdrawn, it is removed, and the pairs that
+// contain it are withdrawn too.
 type intervalJoin[K, L, R, OUT any] struct {
 	join         Pairing[L, R, OUT]
 	lower, upper int64
@@ -29,7 +30,8 @@ type intervalJoin[K, L, R, OUT any] struct {
 	strict bool
 	// leftSpan and rightSpan are how long after its timestamp a left or a right value expires.
 	leftSpan, rightSpan int64
-	// rightKept is how long a right value is kept. It is rightSpan, unless a left value may have to find out whether it has another partner.
+	// rightKept is how long a right value is kept. The duration equals rightSpan, unless a left value may have to find out whether
+	// it has another partner.
 	rightKept int64
 	inputs    *provisional.Inputs
 	stamps    *provisional.Results
@@ -40,8 +42,8 @@ type intervalJoin[K, L, R, OUT any] struct {
 // givenUpIn is the number of steps into which a join's interval is divided. Expired values are discarded together, once per step.
 const givenUpIn = 8
 
-// NewIntervalJoin returns the function of an interval join. A right value matches if its time minus the left value's time is
-// between the lower and the upper bound.
+// NewIntervalJoin returns the function of an interval join. A right value matches if the right value's time minus the left value's
+// time is between the lower and the upper bound.
 func NewIntervalJoin[K, L, R, OUT any](g *chain.Graph, uid string, lower, upper time.Duration, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
 	switch {
 	case lower%time.Millisecond != 0 || upper%time.Millisecond != 0:
@@ -309,7 +311,7 @@ func (j *intervalJoin[K, L, R, OUT]) emitPair(left *timed[L], right *timed[R], r
 	return j.join.emit(j.op, left.v, &right.v, at, nil, out)
 }
 
-// takeBack removes withdrawn values, and withdraws their results.
+// takeBack removes withdrawn values, and withdraws the results derived from those values.
 func (j *intervalJoin[K, L, R, OUT]) takeBack(inputs []provisional.Input) error {
 	for _, in := range inputs {
 		takeBack := j.takeBackLeft

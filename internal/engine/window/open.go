@@ -22,17 +22,17 @@ type openWindows[T, V any] struct {
 	time       *chain.TimerService
 	early      *chain.TimerService
 	processing bool
-	// `revises` is set if closed windows are kept until data time has passed them.
+	// `revises` is set if closed windows are kept until data time has passed the windows' ends.
 	revises  bool
 	lateness int64
-	// `grace` is the extra time, 0 or 1 ms, by which data time must pass a window. It is 1 for sessions, because a value right
-	// after a session's last ms still joins the session.
+	// `grace` is the extra time, 0 or 1 ms, by which data time must pass a window. The grace is 1 for sessions, because a value
+	// right after a session's last ms still joins the session.
 	grace int64
 	// closedThrough is the last ms of the newest window that an earlier version of the program has discarded.
 	closedThrough int64
 	every         int64 // ms between early results, or 0 if there are none
 	results       []windowResult[V]
-	// `inputs` holds the provisional values of the windows, and `stamps` withdraws their results.
+	// `inputs` holds the provisional values of the windows, and `stamps` withdraws the windows' results.
 	inputs *provisional.Inputs
 	stamps *provisional.Results
 	// `combined` describes the current record if that record stands for several values, and is nil otherwise.
@@ -53,8 +53,8 @@ type windowResult[V any] struct {
 type occasion struct {
 	// `revision` is nil for a first result.
 	revision *Revision
-	// `early` is set for an early result. `optional` is set for a revision that the window emits only because of its lateness or
-	// early results.
+	// `early` is set for an early result. `optional` is set for a revision that the window emits only because of allowed lateness
+	// or early results.
 	early, optional bool
 }
 
@@ -71,8 +71,8 @@ const windowsState = "windows-"
 // followed by a colon and the start of the window if only the window's provisional inputs have changed.
 const earlyTimers, revisionTimers = "early", "revise:"
 
-// mostClosedParts limits how many parts of closed windows a key keeps for revisions, because each new value copies all parts of its
-// key. Above the limit, the operator asks the host to advance data time, so that old parts can be dropped.
+// mostClosedParts limits how many parts of closed windows a key keeps for revisions, because each new value copies all parts of the
+// value's key. Above the limit, the operator asks the host to advance data time, so that old parts can be dropped.
 const mostClosedParts = 1024
 
 func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]) (*openWindows[T, V], error) {
@@ -140,8 +140,8 @@ func (o *openWindows[T, V]) horizon() int64 {
 	return data - o.grace
 }
 
-// givenUp reports whether a window has expired by the given time, which makes its records late. That time must not be after the
-// horizon.
+// givenUp reports whether a window has expired by the given time, which makes the window's records late. That time must not be
+// after the horizon.
 func (o *openWindows[T, V]) givenUp(w Window, at int64) bool {
 	return w.GivenUp(at, o.lateness) || w.MaxTime() <= o.closedThrough
 }
@@ -216,7 +216,7 @@ func (o *openWindows[T, V]) complete(w Window, parts []Part, why occasion) error
 // `withdraw` retracts the results that a window has emitted so far.
 func (o *openWindows[T, V]) withdraw(w Window) { o.stamps.Withdraw(originOf(w), w.MaxTime()) }
 
-// `give` computes the result of a window, and queues it for output. If the computation fails, only this result fails.
+// `give` computes the result of a window, and queues the result for output. If the computation fails, only this result fails.
 func (o *openWindows[T, V]) give(w Window, parts []Part, inputs []provisional.Input, from, to int64, why occasion) error {
 	if f := o.deferred; f != nil { // a value that cannot be added fails as its own record
 		if err := f.Settle(); err != nil {
@@ -255,7 +255,7 @@ func (o *openWindows[T, V]) wake(over int64) error {
 	return o.time.RegisterEventTimeTimer(over)
 }
 
-// `change` marks a part as changed, so that the next early results include it.
+// `change` marks a part as changed, so that the next early results include the part.
 func (o *openWindows[T, V]) change(parts []Part, i int) error {
 	if o.every == 0 || parts[i].changed {
 		return nil
@@ -269,7 +269,7 @@ func (o *openWindows[T, V]) change(parts []Part, i int) error {
 const inputsPerSecond = 20_000
 
 // earlyInterval returns the interval between a key's early results, in ms. Each result reads all provisional inputs, so the
-// interval grows with the number of inputs. It grows by doubling, which keeps the number of timers low.
+// interval grows with the number of inputs. The interval grows by doubling, which keeps the number of timers low.
 func earlyInterval(every int64, inputs int) int64 {
 	for every < int64(inputs/inputsPerSecond)*1000 {
 		every *= 2

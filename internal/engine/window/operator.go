@@ -14,7 +14,8 @@ type operator[K, T, V, OUT any] struct {
 	plan     Plan
 	selector func(T) K
 	// `begin` creates the components that belong to one attempt: the contents, which store the values, and the finisher, which
-	// emits a result. The result `function` is the program's window function, if there is one; it may have Open and Close.
+	// emits a result. The result `function` is the program's window function, if there is one. That function may have Open and
+	// Close.
 	begin func() (c Contents[T, V], finish Finisher[K, V, OUT], function any)
 
 	finish   Finisher[K, V, OUT]
@@ -34,7 +35,7 @@ type windowsOf[T any] interface {
 	// `take` adds a value. It returns false if the value is late.
 	take(v T) (inTime bool, err error)
 	// `over` emits the windows that are complete at the given ms, and drops the parts that are not needed any more. If byData is
-	// set, it only drops parts.
+	// set, `over` only drops parts.
 	over(at int64, byData bool) error
 	// `revised` emits the pending revision that a timer names.
 	revised(window string) error
@@ -49,7 +50,7 @@ type eventWindows interface {
 	// `admits` reports whether a value with this timestamp belongs to a window that has not expired.
 	admits(at int64) bool
 	// hasInputs reports whether the given timestamp has provisional inputs. The result is passed to inputsChanged. Windows that do
-	// not need it return false.
+	// not need this information return false.
 	hasInputs(at int64) (bool, error)
 	// inputsChanged updates the results for a timestamp whose provisional inputs have changed. `had` is set if that timestamp had
 	// provisional inputs before.

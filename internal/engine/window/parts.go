@@ -10,8 +10,8 @@ import (
 
 // Part is the stored accumulator for some values of a key: a slice of time, a session, or a block of counted values.
 type Part struct {
-	// Start and `end` delimit the part's range of times or value numbers. For a slice, `end` is 0, because it can be derived from
-	// Start.
+	// Start and `end` delimit the part's range of times or value numbers. For a slice, `end` is 0, because the end can be derived
+	// from Start.
 	Start, end int64
 	// `first` and `last` are the timestamps of the first and the last value in a block of a count window.
 	first, last int64
@@ -30,8 +30,8 @@ type Part struct {
 // An accumulator that is not a number is preceded by its length, in 4 bytes. A count in a tumbling window thus takes 16 bytes,
 // which the working copy stores inline with the key.
 //
-// After the current sessions come the sessions whose results a revision will replace. They are stored with their start and end
-// swapped, and with an empty accumulator.
+// After the current sessions come the sessions whose results a revision will replace. The replaced sessions are stored with their
+// start and end swapped, and with an empty accumulator.
 type PartFormat struct {
 	numbers bool
 	fields  int
@@ -107,7 +107,8 @@ type StoredParts struct {
 	Op     *chain.Operator
 	Index  int
 	Format PartFormat
-	// `replaced` holds the sessions of the key whose results a revision will replace. Load sets them, and Save keeps them.
+	// `replaced` holds the sessions of the key whose results a revision will replace. Load reads these sessions from state, and
+	// Save writes them back.
 	replaced []Window
 	// The following buffers are reused.
 	parts         []Part

@@ -65,7 +65,7 @@ func (p *Plan) check() error {
 }
 
 // Add adds a window operator. `aggregate` names what the operator computes. `missing` is set if the program has passed no function.
-// `begin` is called for each attempt. It returns the contents, the finisher, and the program's function that must be opened and
+// `begin` is called for each attempt, and returns the contents, the finisher, and the program's function that must be opened and
 // closed, which may be nil.
 func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool, begin func() (Contents[T, V], Finisher[K, V, OUT], any)) *chain.Stream[OUT] {
 	env := w.Keyed.Base.Graph
@@ -95,7 +95,7 @@ func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool,
 	return out
 }
 
-// Revision marks a result that may take the place of earlier results of its window.
+// Revision marks a result that may take the place of earlier results of the same window.
 type Revision struct {
 	// Replaces lists the sessions, emitted earlier, that have become part of a revised session.
 	Replaces []Window

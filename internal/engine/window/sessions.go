@@ -12,10 +12,10 @@ import (
 // sessionWindows implements windows that end when a key has had no value for a given gap.
 //
 // The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
-// emit results are computed from both. If a session changes after it has emitted a result, its former bounds stay in state until a
-// new result replaces the old one.
+// emit results are computed from the parts and the provisional inputs together. If a session changes after emitting a result, the
+// session's former bounds stay in state until a new result replaces the old result.
 //
-// A session that grows keeps its timer. When that timer fires too early, it sets another.
+// A session that grows keeps its timer. When that timer fires too early, the operator sets a new timer.
 type sessionWindows[T, V any] struct {
 	*openWindows[T, V]
 	gap  int64
@@ -133,8 +133,8 @@ func (s *sessionWindows[T, V]) onlyGrows(newest Window, at, reached int64) bool 
 	return newest.Start <= at && at <= newest.End && newest.MaxTime() > max(reached, s.closedThrough) && s.every == 0 && !s.inputs.Exist()
 }
 
-// `supersede` records that some sessions are merged into w. The result `awake` is true if one of them already has a timer that w
-// can use.
+// `supersede` records that some sessions are merged into w. The result `awake` is true if one of those sessions already has a timer
+// that w can use.
 func (s *sessionWindows[T, V]) supersede(parts []Part, sessions []Window, w Window, reached int64) (awake bool, err error) {
 	next := s.next(w, reached)
 	for _, was := range sessions {

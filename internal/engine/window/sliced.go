@@ -12,8 +12,8 @@ import (
 
 // slicedWindows implements tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
 //
-// A new slice sets a timer for the end of its first window. Each such timer sets the timer for the end of the next window. A slice
-// whose windows are all closed waits for a data-time timer.
+// A new slice sets a timer for the end of the first window that contains the slice. Each such timer sets the timer for the end of
+// the next window. A slice whose windows are all closed waits for a data-time timer.
 type slicedWindows[T, V any] struct {
 	*openWindows[T, V]
 	windows *Aligned
@@ -137,8 +137,8 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	return true, err
 }
 
-// `again` handles the windows that were already complete when a value arrived, but have not expired. Within their allowed lateness,
-// they emit a result immediately. After that, they are revised.
+// `again` handles the windows that were already complete when a value arrived, but have not expired. A window that is within the
+// allowed lateness emits a result immediately. Any other window is revised.
 func (s *slicedWindows[T, V]) again(parts []Part, at, reached, horizon int64) (err error) {
 	s.windows.Each(at, func(w Window) bool {
 		switch {
@@ -172,7 +172,7 @@ func (s *slicedWindows[T, V]) named(window string) ([]Part, Window, error) {
 	return parts, w, err
 }
 
-// `replace` withdraws a window's earlier results, and emits its result as a revision.
+// `replace` withdraws a window's earlier results, and emits the window's new result as a revision.
 func (s *slicedWindows[T, V]) replace(parts []Part, w Window, why occasion) error {
 	s.withdraw(w)
 	why.revision = &Revision{}
@@ -205,7 +205,8 @@ func (s *slicedWindows[T, V]) withUnstored(parts []Part) ([]Part, error) {
 	return parts, err
 }
 
-// `next` returns the first ms after the given time at which one of a slice's windows ends, or its last window's lateness expires.
+// `next` returns the first millisecond after `reached` at which a window that contains the slice ends. If all those windows have
+// ended, `next` returns the time at which the last one expires.
 func (s *slicedWindows[T, V]) next(start, reached int64) int64 {
 	if w := s.windows.FirstAfter(max(start, reached+1)); w.Start <= start {
 		return w.MaxTime()

@@ -9,9 +9,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// NewTableJoin returns the function of a table join. The join matches each value with the newest row of its key or, if asOf is set,
-// with the row as of the value's timestamp. `value` returns the value of a row, or nil if the row deletes its key. `merge`, if not
-// nil, combines a row's value with the value that it replaces.
+// NewTableJoin returns the function of a table join. The join matches each value with the newest row for the value's key or, if
+// asOf is set, with the row as of the value's timestamp. `value` returns the value of a row, or nil if the row is a deletion.
+// `merge`, if not nil, combines a row's value with the value that it replaces.
 func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge func(former, update R) (R, error), join Pairing[L, R, OUT]) Joiner[K, L, ROW, OUT] {
 	if asOf {
 		return &tableJoinAsOf[K, L, ROW, R, OUT]{join: join, value: value, merge: merge}
@@ -19,7 +19,7 @@ func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge fu
 	return &tableJoin[K, L, ROW, R, OUT]{join: join, value: value, merge: merge}
 }
 
-// tableJoin joins each value with the newest row of its key. In each attempt, values wait until the table is read.
+// tableJoin joins each value with the newest row for the value's key. In each attempt, values wait until the table is read.
 //
 // The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through. A provisional row
 // stays among the provisional inputs until another row replaces it, because the table does not hold back data time.

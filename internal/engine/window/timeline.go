@@ -116,7 +116,7 @@ func (l *timeline[V]) between(from, to int64) ([]timed[V], error) {
 	return l.appendBetween(nil, from, to)
 }
 
-// `near` is like `between`, but its result is valid only until the next call.
+// `near` is like `between`, but the result of `near` is valid only until the next call.
 func (l *timeline[V]) near(from, to int64) (_ []timed[V], err error) {
 	const mostKept = 1024
 	if cap(l.found) > mostKept {

@@ -23,8 +23,8 @@ func LoadZone(name string) (*time.Location, error) {
 }
 
 // `local` returns the slice that contains t if slices follow the local time of a zone. A slice begins when the local clock first
-// shows the slice's start, or skips over that start. If the UTC offset changes by whole slices, the slices continue as if it had
-// not changed, so the hour that occurs twice has two windows.
+// shows the slice's start, or skips over that start. If the UTC offset changes by whole slices, the slices continue as if the
+// offset had not changed, so the hour that occurs twice has two windows.
 func (a *Aligned) local(t int64) Window {
 	if a.step < day && a.even(t) {
 		start := floor(t+a.utcOffset(t), a.step, a.offset) - a.utcOffset(t)

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// A `cell` is one entry of a map. Its bytes never change, so the content of a map and its pending change can share those bytes.
+// A `cell` is one entry of a map. A cell's bytes never change, so the content of a map and the map's pending change can share those
+// bytes.
 type cell struct {
 	// `prefix` holds the first eight bytes of the key. They decide most comparisons without reading `data`.
 	prefix uint64

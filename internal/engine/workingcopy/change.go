@@ -46,8 +46,8 @@ func (c *change) add(s statevalue.State, op statevalue.Op, operand []byte) {
 	}
 }
 
-// `put` adds a map entry to the change. An absent cell adds the removal of its key. The cell's `unsent` flag counts only for a key
-// that is new to the change.
+// `put` adds a map entry to the change. An absent cell adds the removal of the cell's key. The cell's `unsent` flag counts only for
+// a key that is new to the change.
 func (c *change) put(entry cell) {
 	if c.op == 0 {
 		c.op = statevalue.OpMapPut
@@ -134,8 +134,8 @@ func (c *change) next(kind statevalue.Kind) (op statevalue.Op, operand []byte) {
 	return c.op, operand
 }
 
-// firstCells yields as many cells as fit into one operation. A large cell is sent alone, because it may be as long as an operand
-// can be.
+// firstCells yields as many cells as fit into one operation. A large cell is sent alone, because a single cell may reach the
+// maximum operand size.
 func (c *change) firstCells() iter.Seq[*cell] {
 	return func(yield func(*cell) bool) {
 		bytes := 0

@@ -62,7 +62,7 @@ func (e Entry) spill() *overflow {
 // Put sets the value of a loaded entry. The bytes are copied.
 func (e Entry) Put(value []byte) {
 	if e.gen > e.table.store.sealedGen && e.found && int(e.valueLen) == len(value) && len(value) <= inlineValue && e.table.store.journal == nil {
-		// The entry already has an unflushed change of the same size, so overwrite it.
+		// The entry already has an unflushed change of the same size, so overwrite that change.
 		copy(e.value[:], value)
 		return
 	}

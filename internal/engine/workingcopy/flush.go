@@ -8,8 +8,8 @@ import (
 )
 
 // Seal separates all unflushed changes from later changes. The separation lasts until the sealed changes are all in frames. If an
-// older seal is unfinished, Seal merges it into the new one (rules 6.1 and 6.5). Otherwise the cost depends only on the number of
-// tables, not on the number of entries.
+// older seal is unfinished, Seal merges that seal into the new seal (rules 6.1 and 6.5). Unless seals are merged, the cost depends
+// only on the number of tables, not on the number of entries.
 func (s *Store) Seal() {
 	for _, t := range s.tables {
 		if len(t.sealed) == 0 {
@@ -37,8 +37,9 @@ func (s *Store) Dissolve() {
 	s.sealedGen = 0
 }
 
-// dropOld discards each sealed value of an unfinished seal that a newer value will replace. For an entry with a detail, it merges
-// the sealed change with the newer change instead, because the newer operations do not include the effect of the older ones.
+// dropOld discards each sealed value of an unfinished seal that a newer value will replace. For an entry with a detail, dropOld
+// merges the sealed change with the newer change instead, because the newer operations do not include the effect of the older
+// operations.
 func (s *Store) dropOld() {
 	if s.sealedGen == 0 {
 		return
@@ -84,8 +85,8 @@ type Frame struct {
 const opOverheadBytes = 6
 
 // NextFrame builds the frame with number seq from unflushed changes. The frame holds at least one change, and otherwise at most
-// maxBytes, including overhead. NextFrame returns nil if there is no change to take. While a seal is unfinished, it takes only
-// sealed changes.
+// maxBytes, including overhead. NextFrame returns nil if there is no change to take. While a seal is unfinished, NextFrame takes
+// only sealed changes.
 func (s *Store) NextFrame(seq uint64, maxBytes int) *Frame {
 	f := frameBuilder{store: s, seq: seq, maxBytes: maxBytes}
 	for _, t := range s.tables {

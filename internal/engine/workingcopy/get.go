@@ -12,7 +12,7 @@ import (
 // ErrMalformed means that an answer does not match its request, which is a bug in the host or in this client.
 var ErrMalformed = errors.New("malformed answer")
 
-// Request is one Get: keys, and the entries that wait for them.
+// Request represents one Get. It holds the keys, and the entries that wait for the values of those keys.
 type Request struct {
 	store    *Store
 	sections []*holdfastv1.KeySection
@@ -83,7 +83,7 @@ func (r *Request) Restart() { clear(r.filled) }
 //
 // # Errors
 //
-// It returns ErrMalformed if the answer does not fit the request. Entries that were filled before the error keep their values.
+// Fill returns ErrMalformed if the answer does not fit the request. Entries that were filled before the error keep their values.
 func (r *Request) Fill(v *holdfastv1.Values) error {
 	for _, sec := range v.GetSections() {
 		if err := r.fillSection(sec); err != nil {

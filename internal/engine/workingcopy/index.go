@@ -2,8 +2,8 @@ package workingcopy
 
 import "hash/maphash"
 
-// `seed` is the hash seed of all indexes in the process. It differs from one process to the next, so that nobody can choose keys
-// that collide.
+// `seed` is the hash seed of all indexes in the process. The seed differs from one process to the next, so that nobody can choose
+// keys that collide.
 var seed = maphash.MakeSeed()
 
 // An `index` maps keys to their lines, with open addressing. Eight slots fill one CPU cache line.
@@ -83,7 +83,7 @@ func (x *index) remove(s slot) {
 		if s.line == 0 {
 			break
 		}
-		// A slot may move into the gap only if the gap is not before its home position.
+		// A slot may move into the gap only if the gap is not before the slot's home position.
 		if (i-s.hash)&mask >= (i-gap)&mask {
 			x.slots[gap], gap = s, i
 		}

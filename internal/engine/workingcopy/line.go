@@ -1,7 +1,7 @@
 package workingcopy
 
-// A `line` holds a table's data for one key. It fills exactly one CPU cache line, so that a record needs a single memory access. It
-// has no pointers, so the garbage collector does not scan it.
+// A `line` holds a table's data for one key. It fills exactly one CPU cache line, so that a record needs a single memory access. A
+// line has no pointers, so the garbage collector does not scan lines.
 type line struct {
 	// seq is the newest frame that carries a change of this entry.
 	seq uint64
@@ -43,8 +43,8 @@ type aside struct {
 	change *change
 }
 
-// The memory overhead of an entry, in addition to its key and value. entryOverhead covers the line, its share of the index, and its
-// place in a list of changes. The other constants apply to entries with an overflow or an aside.
+// The memory overhead of an entry, in addition to its key and value. entryOverhead covers the line, the entry's share of the index,
+// and the entry's place in a list of changes. The other constants apply to entries with an overflow or an aside.
 const (
 	entryOverhead    = lineBytes + 16 + 8
 	overflowOverhead = 56

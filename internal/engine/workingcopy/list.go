@@ -12,8 +12,8 @@ const doubledBytes = 128 << 10
 
 // applyToList applies an operation to a known list without a TTL, and records the operation in c.
 //
-// The elements that the host lacks are always the end of the list, so the change refers to them instead of keeping a copy. That is safe
-// because the bytes of such a list are never overwritten: PUT and DELETE start with new memory.
+// The elements that the host lacks are always the end of the list, so the change refers to those elements instead of keeping a
+// copy. That is safe because the bytes of such a list are never overwritten: PUT and DELETE start with new memory.
 func (e Entry) applyToList(c *change, op statevalue.Op, operand []byte) {
 	d := e.detail()
 	unchanged := len(d.value) - len(c.operand)

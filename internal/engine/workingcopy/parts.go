@@ -9,7 +9,7 @@ import (
 )
 
 // A list or map that has outgrown one value is divided (docs/protocol.md, 5.13). The host then reports that the value is divided
-// instead of sending it. The entry holds the pending operations and, for a map, the cells that were read or changed.
+// instead of sending the value. The entry holds the pending operations and, for a map, the cells that were read or changed.
 
 // Part is a part of a divided list or map that the next Get asks for.
 type Part struct {
@@ -18,7 +18,8 @@ type Part struct {
 	page  bool
 	value []byte
 	found bool
-	// `whole` is set if the part belongs to a value that its entry is waiting for. `pieces` holds the earlier pieces of that value.
+	// `whole` is set if the part belongs to a value that the part's entry is waiting for. `pieces` holds the earlier pieces of that
+	// value.
 	whole  bool
 	pieces []byte
 }
@@ -42,7 +43,7 @@ func (p *Part) collect() error {
 }
 
 // WantCell requests the value of a key in a divided map, unless MapKnows is true for that key. Once the answer arrives, call Learn
-// to store it.
+// to store the value.
 func (e Entry) WantCell(key string) *Part { return e.wantPart([]byte(key), false) }
 
 // WantPage asks for the page of a divided list or map that starts at the given position, or for the first page if the position is
@@ -112,7 +113,7 @@ func (p *Part) Learn() error {
 	return nil
 }
 
-// Appended calls f with the elements that were appended to a divided list and that its host may not have yet.
+// Appended calls f with the elements that were appended to a divided list and that the host may not have yet.
 func (e Entry) Appended(f func(element []byte) error) error {
 	changes := []*change{&e.detail().pending}
 	if e.aside != 0 {

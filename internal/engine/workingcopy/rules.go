@@ -20,14 +20,14 @@ type Rules struct {
 	Blind bool
 }
 
-// SetRules sets the table's rules. Call it before the table has entries.
+// SetRules sets the table's rules. Call SetRules before the table has entries.
 func (t *Table) SetRules(r Rules) {
 	t.rules = &r
 	t.blind = r.Blind
 }
 
 // A `detail` holds the extra data of an entry in a table with rules. Changes to such an entry are operations instead of values, so
-// they can be made before the value is known.
+// a change can be made before the value is known.
 type detail struct {
 	// `known` is set if the entry holds the host's value with all local changes applied.
 	known bool
@@ -36,9 +36,10 @@ type detail struct {
 	pending change
 	// `divided` is set if the host stores the value in parts.
 	divided bool
-	// `large` is set if a map has ever been so large that the host may have divided it. Replacing such a map costs the host a scan.
+	// `large` is set if a map has ever been so large that the host may have divided the map. Replacing such a map costs the host a
+	// scan.
 	large bool
-	// `cells` holds the content of a known map, or the cached entries of a divided map. `size` is the size of their encoding.
+	// `cells` holds the content of a known map, or the cached entries of a divided map. `size` is the size of the encoded cells.
 	cells *cells
 	size  int
 	// `cost` is the contribution of `pending` to Store.unflushed.
@@ -58,7 +59,8 @@ func (e Entry) Known() bool {
 	return !e.loading
 }
 
-// Want adds an entry that is not known to the next Get. From then on the table prefetches its keys, since the program evidently reads them.
+// Want adds an entry that is not known to the next Get. From then on the table prefetches keys, since the program evidently reads
+// this state.
 func (e Entry) Want() {
 	e.table.blind = false
 	if !e.Known() && !e.loading {
@@ -67,7 +69,8 @@ func (e Entry) Want() {
 	}
 }
 
-// Waiting reports whether some wanted keys cannot be asked for yet. Their changes are in flight, so an answer might or might not include them.
+// Waiting reports whether some wanted keys cannot be asked for yet. Changes to those keys are in flight, so an answer might or
+// might not include the changes.
 func (s *Store) Waiting() bool { return len(s.wants) > 0 || len(s.parts) > 0 }
 
 // SetTime sets the store's estimate of the host's clock (docs/protocol.md, 5.10).
@@ -80,8 +83,7 @@ func (s *Store) SetTime(hostMs int64) {
 // SetClock makes the store use another clock instead of the host's.
 func (s *Store) SetClock(now func() int64) { s.clock = now }
 
-// Now returns the host's clock as far as it is known, in ms since 1970. It never goes
-// back.
+// Now returns the host's clock as far as it is known, in ms since 1970. The result never goes back.
 func (s *Store) Now() int64 {
 	now := time.Now().UnixMilli()
 	switch {

@@ -93,7 +93,7 @@ func (s *Store) Bytes() int { return s.bytes }
 // SetMaxBytes changes the size above which entries are evicted.
 func (s *Store) SetMaxBytes(bytes int) { s.maxBytes = bytes }
 
-// `clean` reports whether the host has all changes of the entry, and no Get for it is pending (rules 5.3 and 5.5).
+// `clean` reports whether the host has all changes of the entry, and no Get for the entry is pending (rules 5.3 and 5.5).
 func (s *Store) clean(c *line) bool {
 	return !c.loading && !unflushed(c) && !s.inFlight(c)
 }

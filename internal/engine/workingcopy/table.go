@@ -66,8 +66,8 @@ func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry,
 
 // `some` is like Entries, for at most warmKeys keys of one group, starting at the given offset.
 //
-// It first touches the slots of all keys, and then the lines that they point to, so that the CPU's cache misses overlap. The loops
-// are kept as short as possible, because the CPU looks only a few hundred instructions ahead.
+// `some` first touches the slots of all keys, and then the lines that those slots point to, so that the CPU's cache misses overlap.
+// The loops are kept as short as possible, because the CPU looks only a few hundred instructions ahead.
 func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []Entry, stride int) {
 	var hashRoom [warmKeys]uint32
 	var lineRoom [warmKeys]*line
@@ -108,8 +108,8 @@ func touch(lines []*line) (sum uint32) {
 	return sum
 }
 
-// Warm brings entries that were found a while ago back into the processor's cache. The result is meaningless, but the caller must keep it, or
-// the compiler removes the reads.
+// Warm brings entries that were found a while ago back into the processor's cache. The result is meaningless, but the caller must
+// keep the result, or the compiler removes the reads.
 func Warm(entries []Entry) (sum uint32) {
 	for _, e := range entries {
 		sum += e.gen
@@ -117,7 +117,7 @@ func Warm(entries []Entry) (sum uint32) {
 	return sum
 }
 
-// WarmValues is like Warm, but for values that are stored outside their entries. Call it after Warm.
+// WarmValues is like Warm, but for values that are stored outside their entries. Call WarmValues after Warm.
 func WarmValues(entries []Entry) (sum uint32) {
 	var room [warmKeys]*overflow
 	for len(entries) > 0 {
@@ -197,8 +197,8 @@ func (t *Table) find(x *index, hash uint32, key []byte) (Entry, bool) {
 // `searched` is the approximate number of key groups that Elsewhere searches for each key.
 const searched = 8
 
-// Elsewhere looks for the same key in another key group of a co-partitioned table. If there are many groups, it checks only a
-// sample of the keys, to keep the cost constant. The sample is the same in every group.
+// Elsewhere looks for the same key in another key group of a co-partitioned table. If there are many groups, Elsewhere checks only
+// a sample of the keys, to keep the cost constant. The sample is the same in every group.
 func (t *Table) Elsewhere(group uint32, key []byte) (other uint32, found bool) {
 	hash := hashOf(key)
 	if every := uint32(len(t.groups) / searched); every > 1 && hash%every != 0 {

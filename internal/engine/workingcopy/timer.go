@@ -41,7 +41,7 @@ func (s *Store) NewTimer(group uint32, time int64, key []byte, name string) Time
 	return Timer{group, b.String()[from:]}
 }
 
-// readTimer decodes a timer from the key under which the host stores it.
+// readTimer decodes a timer from the key under which the host stores the timer.
 func readTimer(group uint32, raw string) (t Timer, ok bool) {
 	t = Timer{group, raw}
 	return t, len(raw) >= timerHead && raw[:len(timerMagic)] == timerMagic && len(raw) >= timerHead+t.keyLength()

@@ -36,7 +36,7 @@ type timerRun struct {
 const fewTimers = 16
 
 // newTimerRun returns a run with the newest change of each timer. The changes must be sorted by number. The timers' bytes are
-// copied, so that they are in order in memory too.
+// copied, so that the timers are in order in memory too.
 func (s *Store) newTimerRun(changes []timerChange) *timerRun {
 	order := keysort.Order(&s.timerOrder, len(changes), func(i uint32) string { return changes[i].raw },
 		func(i, j uint32) int { return cmp.Compare(changes[i].group, changes[j].group) })
@@ -98,8 +98,8 @@ func (h *timerRuns) add(run *timerRun) {
 	}
 }
 
-// `pop` removes the earliest timer from all runs, and returns its newest change. The result `alone` is true if the timer had no
-// other change.
+// `pop` removes the earliest timer from all runs, and returns that timer's newest change. The result `alone` is true if the timer
+// had no other change.
 func (h *timerRuns) pop() (newest timerChange, alone bool) {
 	newest = h.next()
 	alone = !newest.repeats

@@ -9,11 +9,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Timers is a state that holds timers. The host stores them, ordered by time. This type holds only the changes that the host may
-// lack, and the timers that are about to fire.
+// Timers is a state that holds timers. The host stores the timers, ordered by time. This type holds only the changes that the host
+// may lack, and the timers that are about to fire.
 //
-// Changes are appended to a log, which is never searched. They are sorted when they are flushed and when they become due. Memory is
-// thus read sequentially, which is several times faster than a lookup table.
+// Changes are appended to a log, which is never searched. The changes are sorted when they are flushed, and when their timers
+// become due. Memory is thus read sequentially, which is several times faster than a lookup table.
 type Timers struct {
 	store *Store
 	id    uint32
@@ -28,8 +28,8 @@ type Timers struct {
 	// `reached` is the time up to which timers are due. After that time, hostNext is a lower bound for the host's timers that are
 	// not in the log of changes, and ownNext is a lower bound for the timers in that log.
 	reached, hostNext, ownNext int64
-	// `runs` holds the due timers. They come from the log of changes and from the field `page`, which is the host's last answer.
-	// `asks` is set if the host may have more due timers.
+	// `runs` holds the due timers. These timers come from the log of changes and from the field `page`, which is the host's last
+	// answer. `asks` is set if the host may have more due timers.
 	runs timerRuns
 	page *timerRun
 	asks bool
@@ -180,8 +180,8 @@ func (t *Timers) front() *timerRun {
 	return t.runs[0]
 }
 
-// Upcoming appends up to the given number of timers that are likely to fire next. It appends none while the next timer is among the
-// timers that an earlier call returned.
+// Upcoming appends up to the given number of timers that are likely to fire next. Upcoming appends nothing while the next timer is
+// among the timers that an earlier call returned.
 func (t *Timers) Upcoming(dst []Timer, most int) []Timer {
 	run := t.front()
 	if run == nil || run.known > 0 {
@@ -196,7 +196,8 @@ func (t *Timers) Upcoming(dst []Timer, most int) []Timer {
 	return dst
 }
 
-// PopDue deletes the first timer that is due and returns it. If it finds none, the host may still have some: see Question.
+// PopDue deletes the first timer that is due and returns it. If PopDue finds no due timer, the host may still have one: see
+// Question.
 func (t *Timers) PopDue() (timer Timer, ok bool) { return t.PopDueExcept(nil) }
 
 // PopDueExcept is like PopDue, but returns nothing if the next timer may belong to one of the given keys.

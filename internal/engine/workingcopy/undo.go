@@ -15,8 +15,8 @@ type before struct {
 	found bool
 	// `value` locates the previous value in the journal's bytes, and `operand` locates the operand of the pending change.
 	value, operand span
-	// `detail` is a shallow copy of the entry's detail. It shares the bytes and maps, so changes to those have to be undone
-	// separately.
+	// `detail` is a shallow copy of the entry's detail. The copy shares bytes and maps with the original, so changes to the bytes
+	// and maps have to be undone separately.
 	detail detail
 	// `key` is the map key that changed, if only one did. Saving just that key avoids copying a large map.
 	key           []byte
@@ -46,7 +46,7 @@ func (s *Store) Mark() Mark { return Mark{len(s.journal.changes), len(s.journal.
 func (s *Store) Undo() { s.UndoTo(Mark{}) }
 
 // UndoTo restores every entry to the value that it had at mark m. No frame may be taken between the mark and this call. An entry
-// that was changed stays dirty, so the next flush writes its value again.
+// that was changed stays dirty, so the next flush writes the entry's value again.
 func (s *Store) UndoTo(m Mark) {
 	j := s.journal
 	s.journal = nil

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// `begin` returns the change to which the next operation is added. If the current change is sealed, `begin` moves it aside first.
+// `begin` returns the change to which the next operation is added. If the current change is sealed, `begin` moves that change aside
+// first.
 func (e Entry) begin() *change {
 	s, d := e.table.store, e.detail()
 	switch {
@@ -93,8 +94,8 @@ func (e Entry) combine(op statevalue.Op, operand []byte) (err error) {
 	return nil
 }
 
-// Read returns the value of a known entry, without its timestamp, in a table with a TTL or blind operations. The value is valid until the
-// entry's next change. An expired value is removed, and a live one may be refreshed.
+// Read returns the value of a known entry, without its timestamp, in a table with a TTL or blind operations. The value is valid
+// until the entry's next change. An expired value is removed, and a live value may be refreshed.
 func (e Entry) Read() (value []byte, found bool, err error) {
 	if !e.found {
 		return nil, false, nil
@@ -153,8 +154,8 @@ func (e Entry) Elements(f func(element []byte) error) error {
 	return nil
 }
 
-// StoredBytes returns the size of a known value with its timestamps. For a value that is not known, it counts only what this process has
-// added.
+// StoredBytes returns the size of a known value with its timestamps. For a value that is not known, StoredBytes counts only what
+// this process has added.
 func (e Entry) StoredBytes() int {
 	switch d := e.detail(); {
 	case !d.known:

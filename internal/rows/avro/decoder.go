@@ -14,7 +14,7 @@ var (
 	errRange = rows.Reject("a number in the message is out of range for its Avro schema")
 )
 
-// decode consumes one value of the decoder's input and appends its JSON.
+// decode consumes one value of the decoder's input and appends the value as JSON.
 type decode func(dst []byte) ([]byte, error)
 
 type decoder struct {
@@ -81,8 +81,8 @@ func (d *decoder) take(n int64) []byte {
 	return taken
 }
 
-// withinLimits returns an error once decoding has exceeded its limits. It ends loops that consume no input, such as an array of a
-// billion nulls.
+// withinLimits returns an error once decoding has exceeded its limits. This check ends loops that consume no input, such as an
+// array of a billion nulls.
 func (d *decoder) withinLimits(dst []byte) error {
 	switch {
 	case d.short:
@@ -105,7 +105,7 @@ var promotions = map[string][]string{
 	"int": {"long", "float", "double"}, "long": {"float", "double"}, "float": {"double"}, "string": {"bytes"}, "bytes": {"string"},
 }
 
-// readableAs reports whether a value that was written as n can be read as r, judging by their outermost level only.
+// readableAs reports whether a value that was written as n can be read as r, judging by only the outermost level of the two types.
 func (n *node) readableAs(r *node) bool {
 	if n.Type != r.Type {
 		return slices.Contains(promotions[n.Type], r.Type)

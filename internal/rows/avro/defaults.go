@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// `defaults` encodes the default values of fields. A default may expand to the defaults of its own fields, so `steps` limits the
-// work.
+// `defaults` encodes the default values of fields. The default of a record may expand to the defaults of the record's fields, so
+// `steps` limits the work.
 type defaults struct{ steps int }
 
 // `of` returns the encoded default of field i.

@@ -26,7 +26,7 @@ func ParseWriters(s rows.SchemaText) (*Schema, error) {
 	return nil, err
 }
 
-// `lenient` returns the schema with its defaults and invalid decimals removed. Text that is not JSON stays as it is.
+// `lenient` returns the schema with its defaults and invalid decimals removed. Text that is not JSON is returned unchanged.
 func lenient(text string) string {
 	var schema any
 	if json.NewDecoder(strings.NewReader(text)).Decode(&schema) != nil {

@@ -9,10 +9,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// emptyRows decides whether a record without values is a row of nulls, as a database writes it, or the padding of a spreadsheet.
+// emptyRows decides whether a record without values is a row of nulls, as written by a database, or just padding from a
+// spreadsheet.
 type emptyRows struct {
 	needsValue bool // a column cannot be null
-	mayPad     bool // lines end in CR or CRLF, as those of spreadsheets do
+	mayPad     bool // lines end in CR or CRLF, as in files from spreadsheets
 	// `measured` is set once the end of the current run of empty rows is known. `padding` is set if that run reaches the end of the
 	// file.
 	measured, padding bool
@@ -27,8 +28,8 @@ func (r *reader) learnEmptyRows(head []byte, eventTime string) {
 	})
 }
 
-// takeEmpty handles the empty record of n bytes that has just been split, and reports whether it has produced r.row. If takeEmpty
-// has to read ahead first, it leaves the record to be split again.
+// takeEmpty handles the empty record of n bytes that has just been split, and reports whether the record produced a row in r.row.
+// If takeEmpty has to read ahead first, it leaves the record to be split again.
 func (r *reader) takeEmpty(n int) (isRow bool, err error) {
 	e := &r.empty
 	if len(r.fields) < min(r.width, 2) || len(r.fields) == 0 { // a comment, or an empty line among several columns

@@ -117,7 +117,8 @@ func (f *Format) hasOneColumn(head []byte, eof bool) bool {
 	return !slices.ContainsFunc(f.newSplitter(',').sample(head, eof, searched), func(r record) bool { return r.width != 1 })
 }
 
-// `rate` scores a layout by how well its best header matches the declared names, or else by how many records have the usual width.
+// `rate` scores a layout by how well the layout's best header matches the declared names, or else by how many records have the
+// usual width.
 func (f *Format) rate(l *layout) {
 	if !f.Header || f.Columns == nil {
 		width, count := mostCommon(l.records, func(r record) int { return r.width })
@@ -161,8 +162,8 @@ func mostCommon(records []record, measure func(record) int) (common, count int) 
 	return common, count
 }
 
-// headerByShape finds the header when no names are declared. It skips narrower lines above the table only if they are clearly a
-// title. That is the case if an empty row follows them, or if the header is the last line without numbers.
+// headerByShape finds the header when no names are declared. It skips narrower lines above the table only if those lines are
+// clearly a title. That is the case if an empty row follows the lines, or if the header is the last line without numbers.
 func headerByShape(records []record) (int, error) {
 	usual, _ := mostCommon(records, func(r record) int { return len(r.cells) })
 	i := slices.IndexFunc(records, func(r record) bool { return len(r.cells) >= max(usual, 1) })

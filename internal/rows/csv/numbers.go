@@ -53,7 +53,7 @@ func evidenceOf(cells []string, kind rows.Kind, delimiter byte) (e evidence) {
 		}
 		cell = tidyNumber(cell)
 		point, comma := withPoint.MatchString(cell), withComma.MatchString(cell)
-		if point && comma && integer && !strings.HasSuffix(cell, "000") { // the value is whole only if its separator groups thousands
+		if point && comma && integer && !strings.HasSuffix(cell, "000") { // the value is a whole number only if the separator is a thousands separator
 			comma = delimiter == ';' || !strings.Contains(cell, ",")
 			point = delimiter != ';' || !strings.Contains(cell, ".")
 		}

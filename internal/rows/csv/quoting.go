@@ -13,13 +13,13 @@ const quoteRemedy = "if quotes are ordinary text, set csv.disable-quote-characte
 
 var errAmbiguousQuotes = rows.Reject("quotes enclose several lines, each of which could be a row; %s, and otherwise to false", quoteRemedy)
 
-// `quoting` is the evidence that one record gives about the use of quotes in its file.
+// `quoting` is the evidence that one record gives about the use of quotes in the file.
 type quoting int
 
 const (
 	undecided quoting = iota
 	enclosing         // the record makes sense only if quotes enclose fields
-	stray             // its first line makes sense only if quotes are text
+	stray             // the record's first line makes sense only if quotes are text
 	ambiguous         // quotes join lines that each have the full width
 )
 
@@ -117,7 +117,7 @@ func (r *reader) cut() (int, error) {
 	}
 }
 
-// failLine consumes a line, and returns its failure.
+// failLine consumes a line, and returns an error that marks the line as failed.
 func (r *reader) failLine(cause error) error {
 	line, err := r.Line()
 	if err != nil {

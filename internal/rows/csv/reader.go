@@ -168,7 +168,7 @@ func (r *reader) chooseColumns(names []string) error {
 	s := r.format.FileSettings
 	declared, taken := s.Columns.Names(), map[string]int{}
 	for i, name := range names {
-		if name == "" { // as pandas writes its index
+		if name == "" { // pandas writes its index column without a name
 			names[i] = fmt.Sprint("column", i+1)
 		} else if !slices.Contains(declared, name) {
 			names[i] = norm.NFC.String(name)
@@ -392,7 +392,7 @@ func (r *reader) appendTime(dst []byte, c *column, text []byte) ([]byte, error) 
 
 func appendQuoted(dst, plain []byte) []byte { return append(append(append(dst, '"'), plain...), '"') }
 
-// appendText converts `text` as if it were a JSON string in a row.
+// appendText converts `text` as if the text were a JSON string in a row.
 func (r *reader) appendText(dst []byte, c *column, text []byte) (_ []byte, err error) {
 	if r.scratch, err = rows.AppendText(r.scratch[:0], text); err != nil {
 		return dst, err

@@ -94,7 +94,7 @@ func (w *writer) appendRow(dst []byte, row rows.Value) ([]byte, error) {
 }
 
 // appendNull appends a null. Many readers skip empty lines, so a null that would leave its line empty is written as a quoted empty
-// field, unless that could be mistaken for a value.
+// field, unless such a field could be mistaken for a value.
 func (w *writer) appendNull(dst []byte, kind rows.Kind) []byte {
 	mayBeEmpty := kind == rows.String || kind == rows.Bytes || w.Columns == nil
 	if len(w.columns) == 1 && w.Null == "" && !mayBeEmpty {

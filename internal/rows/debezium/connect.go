@@ -11,7 +11,7 @@ import (
 // maxCached limits the total size of the schemas that one JSONDecoder caches.
 const maxCached = 16 << 20
 
-// connectSchema is a schema as Kafka Connect's JsonConverter writes it.
+// connectSchema is a schema in the form that Kafka Connect's JsonConverter writes.
 type connectSchema struct {
 	Type, Name, Field string
 	Parameters        map[string]string
@@ -34,8 +34,8 @@ type jsonDecoder struct {
 	schemas map[string]rows.Normalizer
 	cached  int
 
-	// `prefix` holds the previous message up to the start of its payload. The schema makes up most of a message, and rarely
-	// changes.
+	// `prefix` holds the previous message up to the start of that message's payload. The schema makes up most of a message, and
+	// rarely changes.
 	prefix []byte
 	last   rows.Normalizer
 }

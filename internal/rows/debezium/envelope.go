@@ -38,8 +38,8 @@ func (s Settings) NewUnwrapper() *Unwrapper {
 	return u
 }
 
-// `placeholders` returns the JSON values that Debezium sends in place of an unchanged TOAST value. They cover columns of text,
-// bytes, bits and hstore, and arrays of text, bytes, integers, times and UUIDs.
+// `placeholders` returns the JSON values that Debezium sends in place of an unchanged TOAST value. The values cover columns of
+// text, bytes, bits and hstore, and arrays of text, bytes, integers, times and UUIDs.
 func placeholders(placeholder string) []string {
 	if placeholder == "" {
 		return nil
@@ -111,7 +111,8 @@ func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
 	return append(u.appendTime(append(dst, `,"time":`...), v[3], v[4]), '}'), nil
 }
 
-// appendRow appends a row without its placeholders. If `lost` is not nil, appendRow calls it with the column of each placeholder.
+// appendRow appends a row without its placeholders. If `lost` is not nil, appendRow calls `lost` with the column of each
+// placeholder.
 func (u *Unwrapper) appendRow(dst []byte, row rows.Value, lost func(column string)) ([]byte, error) {
 	if row.IsNull() {
 		return append(dst, "null"...), nil
@@ -127,7 +128,7 @@ func (u *Unwrapper) appendRow(dst []byte, row rows.Value, lost func(column strin
 	return rows.Close(dst, '}'), s.Err
 }
 
-// appendTime appends the time at which the database made the change, or else the time at which Debezium saw it.
+// appendTime appends the time at which the database made the change, or else the time at which Debezium saw the change.
 func (u *Unwrapper) appendTime(dst []byte, source, seen rows.Value) []byte {
 	made, _ := rows.Field(source, "ts_ms")
 	for _, v := range []rows.Value{made, seen} {

@@ -14,15 +14,15 @@ import (
 // sourceType is the parameter in which the connector names a column's type, if column.propagate.source.type is set.
 const sourceType = "__debezium.source.column.type"
 
-// textInBytes lists the built-in PostgreSQL types that Debezium does not know. With include.unknown.datatypes, Debezium sends their
-// text as bytes.
+// textInBytes lists the built-in PostgreSQL types that Debezium does not know. With include.unknown.datatypes, Debezium sends the
+// text of such values as bytes.
 var textInBytes = strings.Fields(`JSONPATH TSQUERY PG_LSN PG_SNAPSHOT TXID_SNAPSHOT XID XID8 CID TID ACLITEM
 	REGCLASS REGCOLLATION REGCONFIG REGDICTIONARY REGNAMESPACE REGOPER REGOPERATOR REGPROC REGPROCEDURE REGROLE REGTYPE
 	INT4MULTIRANGE INT8MULTIRANGE NUMMULTIRANGE DATEMULTIRANGE TSMULTIRANGE TSTZMULTIRANGE`)
 
 // Logical returns the function that converts a Kafka Connect type from plain JSON to row form, or nil if no conversion is needed.
-// The function does not accept null. Decimals and the types in [rows.Temporals] are left to the caller, whose encoding decides
-// their form.
+// The function does not accept null. Decimals and the types in [rows.Temporals] are left to the caller, because their form depends
+// on the caller's encoding.
 func (s Settings) Logical(kind, name string, parameters map[string]string) rows.Normalizer {
 	if !s.TextForms {
 		return nil

@@ -41,8 +41,8 @@ func (u *Unwrapper) Logical(kind, name string, parameters map[string]string) row
 	return u.settings.Logical(kind, name, parameters)
 }
 
-// noticeLosses calls Lossy for the types in newly seen schemas that lose data. It does so only for PostgreSQL's connector, because
-// other connectors use the same types without a loss.
+// noticeLosses calls Lossy for each lossy type in a newly seen schema. It does so only for PostgreSQL's connector, because other
+// connectors use the same types without a loss.
 func (u *Unwrapper) noticeLosses(source rows.Value) {
 	if u.Lossy != nil && isOf(source, "postgresql") {
 		for _, l := range u.losses {

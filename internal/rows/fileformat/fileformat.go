@@ -1,4 +1,4 @@
-// Package fileformat creates the format of a file source or sink from its properties.
+// Package fileformat creates the format of a file source or sink from the source's or sink's properties.
 package fileformat
 
 import (
@@ -16,8 +16,8 @@ type Choice struct {
 	Format string `key:"format" required:"true" choices:"json,csv,parquet,text" doc:"The format of the files."`
 }
 
-// `parts` holds a format whose settings are not filled in yet, its source-only or sink-only settings, and an optional function that
-// validates them.
+// `parts` holds a format whose settings are not filled in yet, the format's source-only or sink-only settings, and an optional
+// function that validates the settings.
 type parts struct {
 	format       rows.FileFormat
 	source, sink side

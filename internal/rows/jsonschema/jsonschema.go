@@ -36,7 +36,7 @@ func (refs references) Load(location string) (any, error) {
 	return jsonschema.UnmarshalJSON(strings.NewReader(best.Text))
 }
 
-// Encoder returns a function that validates a row and copies it.
+// Encoder returns a function that validates a row and copies the row.
 func Encoder(s rows.SchemaText, c *rows.Converter) (rows.Transcoder, error) {
 	compiler := jsonschema.NewCompiler()
 	compiler.DefaultDraft(jsonschema.Draft7)

@@ -12,8 +12,8 @@ import (
 // floatDigits is the number of significant digits that a float always preserves.
 const floatDigits = 15
 
-// stringOrFraction matches a JSON string or a number with a fraction. Strings are matched only so that the digits inside them are
-// skipped.
+// stringOrFraction matches a JSON string or a number with a fraction. Strings are matched only so that the digits inside strings
+// are skipped.
 var stringOrFraction = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+\.\d+(?:[eE][-+]?\d+)?`)
 
 // Warning implements rows.Warner. It looks at the next 128 KiB of the file.
@@ -55,14 +55,14 @@ func hasLongDigits(text []byte) bool {
 	return false
 }
 
-// losesDigits reports whether reading a number as a float would lose digits. It returns false for the shortest form of a float, and
-// for the form with 17 digits that C programs write.
+// losesDigits reports whether reading a number as a float would lose digits. losesDigits returns false for the shortest form of a
+// float, and for the form with 17 digits that C programs write.
 func losesDigits(number string) bool {
 	if len(number) <= floatDigits {
 		return false
 	}
 	nearest, err := strconv.ParseFloat(number, 64)
-	if err != nil || nearest == 0 { // its exponent may be too large for exact arithmetic
+	if err != nil || nearest == 0 { // the number's exponent may be too large for exact arithmetic
 		return false
 	}
 	exact, ok := new(big.Rat).SetString(number)

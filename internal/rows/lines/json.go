@@ -175,7 +175,7 @@ func (r *jsonReader) element() ([]byte, error) {
 	}
 }
 
-// elementLength finds the end of a value by its brackets and quotes alone. It returns 0 if more text is needed.
+// elementLength finds the end of a value by looking only at brackets and quotes. It returns 0 if more text is needed.
 func elementLength(text []byte) int {
 	depth, quoted := 0, false
 	for i := 0; i < len(text); i++ {

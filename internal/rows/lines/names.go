@@ -8,11 +8,11 @@ import (
 )
 
 // maxNameBytes limits the total size of the names that a speller remembers from earlier objects. Above the limit, the speller
-// forgets them all.
+// forgets all names.
 const maxNameBytes = 64 << 10
 
-// maxNames is the maximum number of names that a speller holds at once. An object that would exceed it is rejected for having too
-// many fields.
+// maxNames is the maximum number of names that a speller holds at once. An object that would exceed this limit is rejected for
+// having too many fields.
 const maxNames = 2 * maxNameBytes
 
 var (
@@ -21,7 +21,7 @@ var (
 )
 
 // speller validates JSON objects, rewrites their field names to the spelling that a type uses, and adds any missing partition
-// columns. If it changes nothing, it costs about as much as validation alone.
+// columns. If nothing needs to change, the speller costs about as much as validation alone.
 type speller struct {
 	fields    rows.Columns
 	constants rows.Constants
@@ -41,8 +41,8 @@ type speller struct {
 type name struct {
 	text  string
 	label []byte
-	// `exact` is the field's own name, if that is spelled differently from this name. `within` is the field's type, if its values
-	// contain names too.
+	// `exact` is the field's own name, if that is spelled differently from this name. `within` is the field's type, if the field's
+	// values contain names too.
 	exact  *name
 	within *rows.Type
 	// `constant` is the index of the constant column with this name, or -1.

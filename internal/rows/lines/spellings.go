@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// stringOrNonFinite matches a JSON string, or a bare NaN or Infinity. Strings are matched only so that the words inside them are
+// stringOrNonFinite matches a JSON string, or a bare NaN or Infinity. Strings are matched only so that the words inside strings are
 // skipped.
 var stringOrNonFinite = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?|NaN|-?Infinity`)
 
@@ -66,7 +66,7 @@ func hasDayOrMonthFirst(text []byte) bool {
 	return false
 }
 
-// shortParts reports whether the text begins with n numbers of one or two digits, each with a separator after it.
+// shortParts reports whether the text begins with n numbers of one or two digits, each followed by a separator.
 func shortParts(text []byte, n int) bool {
 	digits := 0
 	for digits < len(text) && text[digits]-'0' <= 9 {

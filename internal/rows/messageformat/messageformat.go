@@ -26,7 +26,7 @@ type Settings struct {
 	registry registry.Settings
 }
 
-// The formats of keys, and of values without their envelope.
+// The formats for keys, and for values that have no envelope.
 const (
 	raw         = "raw"
 	plainJSON   = "json"

@@ -28,13 +28,13 @@ const (
 
 var errMagic = rows.Reject("the message does not start with the magic byte and schema id of a Schema Registry")
 
-// schemaCache decodes messages by the schemas that they name. The cache is emptied when it is full.
+// schemaCache decodes each message with the schema that the message names. A full cache is emptied.
 type schemaCache struct {
 	client  *registry.Client
 	only    string // the type of schemas, or "" for any
 	reader  *avro.Schema
 	connect avro.ConnectTypes
-	// suffix is appended to a topic's name to form its subject.
+	// suffix is appended to a topic's name to form the topic's registry subject.
 	suffix  string
 	entries map[schemaID]*entry
 	size    int

@@ -24,7 +24,7 @@ const IDsProperty = "registry.schema-ids"
 type Sink struct {
 	Settings
 	SinkSettings
-	slots []slot // for each topic its values, then its keys
+	slots []slot // two slots for each topic: first the values, then the keys
 }
 
 // SinkSettings are the properties that only sinks have.
@@ -104,7 +104,7 @@ type Schemas struct {
 	slots    []slot
 }
 
-// Fetch retrieves or registers the schemas, and checks that they can be used.
+// Fetch retrieves or registers the schemas, and checks that the schemas can be used.
 func (s *Sink) Fetch(ctx context.Context, env registry.Env) (_ *Schemas, err error) {
 	schemas := &Schemas{s.Settings.Settings, slices.Clone(s.slots)}
 	for i := range schemas.slots {

@@ -87,7 +87,7 @@ func (s *Source) NewDecoder(env registry.Env) *Decoder {
 }
 
 // NoticeWith makes Decode call `notice` when Debezium loses data. Decode reports each column whose value is missing from a new row,
-// once per column. It also reports the types whose values Debezium alters.
+// once per column. Decode also reports the types whose values Debezium alters.
 func (d *Decoder) NoticeWith(notice func(kind, text string)) {
 	const mostColumns = 100
 	if d.unwrapper == nil || notice == nil {
@@ -138,7 +138,7 @@ func (p *part) decode(ctx context.Context, topic string, b, header []byte) (_ []
 }
 
 // Decode replaces a message's key and value with rows, which are valid until the next call. If the format's event-time property is
-// set, Decode also sets the message's timestamp. It returns false for a Debezium tombstone, which the caller must drop.
+// set, Decode also sets the message's timestamp. Decode returns false for a Debezium tombstone, which the caller must drop.
 func (d *Decoder) Decode(ctx context.Context, m *Message) (keep bool, err error) {
 	defer contain(&err)
 	if m.Value, err = d.value.decode(ctx, m.Topic, m.Value, m.ValueSchema); err != nil || d.unwrapper != nil && rows.Value(m.Value).IsNull() {

@@ -32,7 +32,7 @@ func (b flatBuffer) number(at, size int) int {
 	return int(int32(binary.LittleEndian.Uint32(n[:])))
 }
 
-// `follow` reads the offset that is stored at position `at`, and returns the position that it points to.
+// `follow` reads the offset that is stored at position `at`, and returns the position that the offset points to.
 func (b flatBuffer) follow(at int) int { return at + b.number(at, 4) }
 
 // `field` returns the position of a table's field, or 0.
@@ -47,7 +47,7 @@ func (b flatBuffer) field(table, i int) int {
 // arrowSchema collects the leaves of an Arrow schema.
 type arrowSchema struct {
 	flatBuffer
-	units  []time.Duration // the unit of each leaf, or 0 unless it is a duration
+	units  []time.Duration // the unit of each leaf that is a duration, and 0 for other leaves
 	visits int             // remaining visits, because damaged offsets can form cycles
 }
 

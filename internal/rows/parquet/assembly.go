@@ -50,11 +50,11 @@ func (p *schemaParser) parse(parent *node, depth int) *node {
 	return n
 }
 
-// assembler consumes the entries of one value from the columns, and appends its JSON. Any error is a *rows.Rejection, and leaves
-// the column readers at an arbitrary position within the row.
+// assembler consumes the entries of one value from the columns, and appends the value as JSON. Any error is a *rows.Rejection, and
+// leaves the column readers at an arbitrary position within the row.
 type assembler func(dst []byte) ([]byte, error)
 
-// `field` returns the assembler of a node that may be null or repeated, and adds its columns to r.columns.
+// `field` returns the assembler of a node that may be null or repeated, and adds the node's columns to r.columns.
 func (r *reader) field(n *node) assembler {
 	if n.repeats() {
 		return r.sequence(n, "[]", func() assembler { return r.present(n) })
@@ -67,8 +67,8 @@ func (r *reader) field(n *node) assembler {
 	return orElse("null", n, r.columns[first:], present)
 }
 
-// orElse returns an assembler that calls `present` if the node is present, and appends `text` otherwise. For an absent node, it
-// skips the one valueless entry in each column.
+// orElse returns an assembler that calls `present` if the node is present, and appends `text` otherwise. For an absent node, the
+// assembler skips the one valueless entry in each column.
 func orElse(text string, n *node, columns []*columnReader, present assembler) assembler {
 	return func(dst []byte) ([]byte, error) {
 		if columns[0].definition >= n.defined {

@@ -27,7 +27,7 @@ type columnReader struct {
 	offset, end              int64 // the file offsets of the first byte that has not been read ahead, and of the chunk's end
 	ahead                    input
 	buffer, page, scratch    []byte
-	inChunk, inPage          int64 // entries left after the page, and in it
+	inChunk, inPage          int64 // the number of entries left after the current page, and within that page
 	definitions, repetitions hybrid
 	dictionary               entries
 	value                    values // must be called once for each entry that has a value
@@ -110,7 +110,8 @@ func (c *columnReader) nextPage() bool {
 	return true
 }
 
-// `fetch` extends the read-ahead buffer to at least n bytes. The chunk's end is only a hint, because old writers got it wrong.
+// `fetch` extends the read-ahead buffer to at least n bytes. The chunk's end is only a hint, because old writers recorded that
+// position incorrectly.
 func (c *columnReader) fetch(n int) {
 	missing, left := int64(n-len(c.ahead)), c.reader.file.Size-c.offset
 	if missing <= 0 {

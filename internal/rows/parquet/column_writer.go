@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/pack"
 )
 
-// The limits of a page. A page ends after the row that makes it reach one of them.
+// The limits of a page. A page ends after the first row that reaches any of these limits.
 const (
 	pageBytes   = 128 << 10
 	pageEntries = 20000
@@ -94,7 +94,7 @@ func (c *columnWriter) endPage() {
 	c.values, c.definitions, c.repetitions = c.values[:0], c.definitions[:0], c.repetitions[:0]
 }
 
-// `seal` returns a compressed page with its header, and counts its size.
+// `seal` returns a compressed page with its header, and adds the page's size to the chunk's totals.
 func (c *columnWriter) seal(h *format.PageHeader, body []byte, s *scratch) []byte {
 	s.packed = pack.Block(c.codec, s.packed, body)
 	h.UncompressedPageSize, h.CompressedPageSize, h.CRC = int32(len(body)), int32(len(s.packed)), int32(crc32.ChecksumIEEE(s.packed))

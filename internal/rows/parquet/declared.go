@@ -17,7 +17,7 @@ func (n *node) names() (names []string) {
 	return names
 }
 
-// `parts` yields the nodes directly inside a value, each with the type that is declared for it.
+// `parts` yields the nodes directly inside a value, each with its declared type.
 func (n *node) parts(t *rows.Type) iter.Seq2[*node, *rows.Type] {
 	return func(yield func(*node, *rows.Type) bool) {
 		switch {
@@ -50,7 +50,7 @@ func markText(n *node, t *rows.Type) {
 	}
 }
 
-// keepCounts makes the reader return a duration as a plain count of its unit if the column is declared as a number.
+// keepCounts makes the reader return a duration as a plain count of time units if the column is declared as a number.
 func keepCounts(n *node, t *rows.Type) {
 	if t.Kind.Numeric() {
 		n.unit = 0
@@ -60,7 +60,7 @@ func keepCounts(n *node, t *rows.Type) {
 	}
 }
 
-// `respell` renames the columns at all levels after the fields that they stand for. Any error is a *rows.Mismatch.
+// `respell` renames the columns at all levels to match the corresponding declared fields. Any error is a *rows.Mismatch.
 func respell(n *node, t *rows.Type) error {
 	names, err := t.Fields.Respell(n.names())
 	for i, name := range names {
@@ -98,7 +98,7 @@ func timeFor(n *node, field rows.Type) *rows.Type {
 }
 
 // withTimesOf converts dates and local times whose fields are declared as another kind of time. pandas, for example, writes dates
-// as timestamps. A value that does not fit stays as it is, for the program to reject.
+// as timestamps. A value that does not fit is left unchanged, so that the program rejects it.
 func (r *reader) withTimesOf(fields rows.Columns, root *node, members []member) []member {
 	for i, m := range members {
 		field := slices.IndexFunc(fields, func(c rows.Column) bool { return c.Name == m.name })

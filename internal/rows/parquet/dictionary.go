@@ -6,8 +6,8 @@ import (
 	"hash/maphash"
 )
 
-// maxDictionary is the size limit of a chunk's dictionary. Once the dictionary exceeds it, the chunk's remaining pages use the
-// PLAIN encoding.
+// maxDictionary is the size limit of a chunk's dictionary. Once the dictionary exceeds this limit, the chunk's remaining pages use
+// the PLAIN encoding.
 const maxDictionary = 1 << 20
 
 var seed = maphash.MakeSeed()
@@ -24,8 +24,8 @@ type dictionary struct {
 func (d *dictionary) count() int  { return max(len(d.ends)-1, 0) }
 func (d *dictionary) memory() int { return cap(d.values) + 4*cap(d.ends) + 4*cap(d.slots) }
 
-// `encode` stores the dictionary indexes of a page's values in `indexes`, and reports whether the page should use them. If the
-// first page does not get smaller, the chunk gets no dictionary.
+// `encode` stores the dictionary indexes of a page's values in `indexes`, and reports whether the page should use those indexes. If
+// the first page does not get smaller, the chunk gets no dictionary.
 func (d *dictionary) encode(plain []byte, size int, indexes *[]uint32) bool {
 	if d.closed || len(plain) == 0 {
 		return false

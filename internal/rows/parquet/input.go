@@ -66,8 +66,9 @@ const (
 // maxListed limits the number of structures in a footer's lists. listedBytes is the approximate size of each decoded structure.
 const maxListed, listedBytes = 2 << 20, 100
 
-// unmarshal decodes the Thrift structure at the start of b and returns its length, or 0 if b ends within it. It first checks the
-// structure itself, because the library would allocate as much memory as any length field claims.
+// unmarshal decodes the Thrift structure at the start of b and returns the structure's length, or 0 if b ends within the structure.
+// unmarshal checks the structure before calling the library, because the library would allocate as much memory as any length field
+// claims.
 func unmarshal(b []byte, v any) int {
 	n, _ := measure(b)
 	if n == 0 {
@@ -79,8 +80,8 @@ func unmarshal(b []byte, v any) int {
 	return n
 }
 
-// `measure` returns the length of the Thrift structure at the start of b, and the number of structures in its lists. The length is
-// 0 if b ends within the structure.
+// `measure` returns the length of the Thrift structure at the start of b, and the number of nested structures that are list
+// elements. The length is 0 if b ends within the structure.
 func measure(b []byte) (n, listed int) {
 	defer func() {
 		if p := recover(); p != nil && p != cutOff {

@@ -17,7 +17,7 @@ const (
 )
 
 // pageMemory holds the pages of one row group: in the heap while the budget has room, and beyond that in temporary files that are
-// mapped into memory. The kernel can evict mapped pages, and they do not count towards any heap limit.
+// mapped into memory. The kernel can evict mapped pages, and such pages do not count towards any heap limit.
 type pageMemory struct {
 	budget  *budget.Buffer
 	tempDir string

@@ -1,5 +1,5 @@
-// Package parquet reads and writes Parquet files. It takes the metadata structures from parquet-go, and handles
-// the pages itself, to bound its memory: see ../DESIGN.md.
+// Package parquet reads and writes Parquet files. It takes the metadata structures from parquet-go, and handles the pages itself,
+// to bound memory use: see ../DESIGN.md.
 package parquet
 
 import (

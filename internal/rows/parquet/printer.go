@@ -18,7 +18,7 @@ var (
 	nanos  = format.TimeUnit{Value: &format.NanoSeconds{}}
 )
 
-// convertedTypes maps Parquet's legacy annotations to the logical types that replaced them.
+// convertedTypes maps Parquet's legacy annotations to the logical types that replaced those annotations.
 var convertedTypes = map[deprecated.ConvertedType]format.LogicalTypeValue{
 	deprecated.UTF8: &format.StringType{}, deprecated.Enum: &format.EnumType{}, deprecated.Json: &format.JsonType{},
 	deprecated.List: &format.ListType{}, deprecated.Map: &format.MapType{}, deprecated.Date: &format.DateType{},

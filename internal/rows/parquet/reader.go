@@ -29,7 +29,7 @@ type reader struct {
 	err     error // final
 }
 
-// NewReader implements rows.FileFormat. A position is the number of rows that precede it in the file.
+// NewReader implements rows.FileFormat. A position is the number of rows already read from the file.
 func (f *Format) NewReader(file rows.File, position []byte) (_ rows.Reader, err error) {
 	r := &reader{file: file, converter: *f.SourceConverter(), pages: pageMemory{budget: file.Memory, tempDir: file.TempDir}, rowRoom: budget.LargeRecord}
 	defer r.catch(&err)
@@ -90,7 +90,7 @@ func (r *reader) makeRoom(row, value []byte) bool {
 	}
 	size := len(row) + len(value)
 	r.rowRoom = min(size+size/4, rows.MaxRecord)
-	must(r.file.Memory.Await(2 * int64(r.rowRoom))) // for the row, and for its converted values
+	must(r.file.Memory.Await(2 * int64(r.rowRoom))) // memory for the row, and for the row's converted values
 	return true
 }
 

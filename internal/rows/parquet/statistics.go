@@ -11,7 +11,7 @@ import (
 // value for that chunk.
 const maxBound = 256
 
-// `bounds` holds the least and greatest values of a chunk. Readers use them to skip row groups.
+// `bounds` holds the least and greatest values of a chunk. Readers use these bounds to skip row groups.
 type bounds struct {
 	least, greatest []byte // nil before the first value
 	unusable        bool   // a value is NaN or too long

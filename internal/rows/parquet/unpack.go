@@ -20,7 +20,7 @@ var zstdDecoder = sync.OnceValue(func() *zstd.Decoder {
 	return d
 })
 
-// `unpack` decompresses src so that it fills dst exactly, and never uses more memory than that.
+// `unpack` decompresses src, which must fill dst exactly. It never uses more memory than dst provides.
 func unpack(codec format.CompressionCodec, dst, src []byte) {
 	if len(dst) == 0 {
 		return

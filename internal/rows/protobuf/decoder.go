@@ -32,8 +32,8 @@ func (s *Schema) Decode(dst, payload []byte) ([]byte, error) {
 	return appendMessage(dst, m)
 }
 
-// `unmarshal` decodes a payload, and turns the library's panic into an error. The library panics if a map entry repeats its key
-// with another wire type.
+// `unmarshal` decodes a payload, and turns the library's panic into an error. The library panics if a map entry repeats the entry's
+// key with another wire type.
 func unmarshal(payload []byte, m proto.Message) (err error) {
 	defer func() {
 		if recover() != nil {
@@ -43,8 +43,8 @@ func unmarshal(payload []byte, m proto.Message) (err error) {
 	return proto.UnmarshalOptions{RecursionLimit: rows.MaxDepth, DiscardUnknown: true}.Unmarshal(payload, m)
 }
 
-// `indexed` reads the message indexes at the start of a payload. It returns the type that they name, or nil, and the remaining
-// bytes. An empty list of indexes means the first type.
+// `indexed` reads the message indexes at the start of a payload. It returns the type that the indexes name, or nil, and the
+// remaining bytes. An empty list of indexes means the first type.
 func (s *Schema) indexed(payload []byte) (found protoreflect.MessageDescriptor, rest []byte) {
 	next := func() int64 {
 		v, n := binary.Varint(payload)

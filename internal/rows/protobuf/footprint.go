@@ -14,7 +14,8 @@ const (
 	harmless = 64 << 10
 )
 
-// Footprint returns about how much memory Decode takes for a payload. It is 0 for a small payload, and for one that Decode rejects for its size.
+// Footprint returns about how much memory Decode takes for a payload. The result is 0 for a small payload, and for a payload that
+// Decode rejects as too large.
 func (s *Schema) Footprint(payload []byte) int64 {
 	if len(payload) <= harmless {
 		return 0

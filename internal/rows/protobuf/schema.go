@@ -99,8 +99,8 @@ func (s *Schema) countable(messages protoreflect.MessageDescriptors) iter.Seq2[i
 	}
 }
 
-// `rebuild` returns a copy of the file that uses the runtime's descriptors. The compiler's descriptors recompute their features in
-// every call.
+// `rebuild` returns a copy of the file that uses the runtime's descriptors. The compiler's descriptors recompute their feature
+// settings in every call.
 func rebuild(file protoreflect.FileDescriptor, built *protoregistry.Files) (protoreflect.FileDescriptor, error) {
 	if known, err := built.FindFileByPath(file.Path()); err == nil {
 		return known, nil

@@ -68,7 +68,7 @@ type reference struct {
 func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
 
 // ByID returns the schema with the given id. Ids are unique only within a context, which the registry determines from `subject`. If
-// `subject` names no context, it need not contain the schema.
+// `subject` names no context, the schema does not have to be registered under `subject`.
 func (c *Client) ByID(ctx context.Context, id uint32, subject string) (Schema, error) {
 	path := fmt.Sprint("/schemas/ids/", id)
 	s, err := c.fetch(ctx, path+"?subject="+url.QueryEscape(subject), contextOf(subject))
@@ -186,8 +186,8 @@ func (c *Client) call(ctx context.Context, path string, body []byte) (d document
 }
 
 // `failure` converts an error response to an error, based on the registry's own error codes. A plain 404 from a proxy or a wrong
-// URL must not be taken for a missing schema, which would fail records. The error quotes a response only if it comes from a
-// registry.
+// URL must not be taken for a missing schema, which would fail records. The error quotes a response only if the response comes from
+// a registry.
 func (c *Client) failure(status int, d document) error {
 	switch {
 	case status == http.StatusOK && (d.Schema != "" || d.ID != 0):

@@ -69,7 +69,7 @@ type Env struct {
 // Client returns a client of the registry.
 func (s Settings) Client(env Env) *Client { return &Client{s, env} }
 
-// logIn adds the credentials to a request, and returns the client that sends it.
+// logIn adds the credentials to a request, and returns the client that sends the request.
 func (c *Client) logIn(request *http.Request) (*http.Client, error) {
 	s := c.settings
 	p, err := c.env.Resolve(map[string]string{

@@ -1,5 +1,5 @@
-// Package rowstest gives tests the golden rows, and readers and writers that share no code with Holdfast: pyarrow,
-// DuckDB, fastavro and Confluent's serializers. scripts/formats-python.sh installs them on first use.
+// Package rowstest gives tests the golden rows, and readers and writers that share no code with Holdfast: pyarrow, DuckDB, fastavro
+// and Confluent's serializers. scripts/formats-python.sh installs these tools on first use.
 package rowstest
 
 import (
@@ -32,8 +32,8 @@ func inModule(t testing.TB, path string) string {
 	return filepath.Join(filepath.Dir(output(t, exec.Command("go", "env", "GOMOD"))), path)
 }
 
-// Python runs a script, given as text or as the path of a .py file, and returns the lines that it prints.
-// The script can import rowstest.py.
+// Python runs a script, given as text or as the path of a .py file, and returns the lines that the script prints. The script can
+// import rowstest.py.
 func Python(t testing.TB, script string, args ...string) []string {
 	t.Helper()
 	args = slices.Concat([]string{script}, args)

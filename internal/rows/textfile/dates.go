@@ -17,7 +17,7 @@ type DateSettings struct {
 }
 
 var (
-	// datePattern captures the first part of a date, its separator, the other two parts, and the time.
+	// datePattern captures the first part of a date, the separator, the other two parts, and the time.
 	datePattern = regexp.MustCompile(`(?i)^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?` +
 		`(\d{1,4}|[a-z]{3,9})(?:st|nd|rd|th)?([-/. ]) ?(\d{1,2}|[a-z]{3,9})(?:st|nd|rd|th)?[-/., ] ?(\d{1,4})(?:(?:T|,? +)(.+))?$`)
 	compactDate  = regexp.MustCompile(`^((?:19|20)\d\d)()(\d\d)(\d\d)(?:[T ](.+))?$`)

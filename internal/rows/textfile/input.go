@@ -13,9 +13,9 @@ import (
 
 const (
 	blockSize = 256 << 10
-	// HeadSize is how much of a file's start a format may examine to find its layout.
+	// HeadSize is how much of a file's start a format may examine to find the file's layout.
 	HeadSize = 128 << 10
-	// keptOfOversized is how many bytes of an oversized record are copied into its dead letter.
+	// keptOfOversized is how many bytes of an oversized record are copied into the record's dead letter.
 	keptOfOversized = 64 << 10
 )
 
@@ -101,7 +101,8 @@ func (in *Input) grow(size int) ([]byte, error) {
 // `beyond` returns how many more bytes to read, given the number of bytes of a large record that are already read.
 func beyond(known int) int { return max(blockSize, known/8) }
 
-// Shrink gives back the memory of a large record that has been consumed. If it reports true, the caller must drop its own buffers too.
+// Shrink gives back the memory of a large record that has been consumed. If Shrink returns true, the caller must drop its own
+// buffers too.
 func (in *Input) Shrink() bool { return in.large && in.shrink() }
 
 func (in *Input) shrink() bool {

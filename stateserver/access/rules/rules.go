@@ -1,4 +1,4 @@
-// Package rules defines the meaning and the validity of access rules. Nodes and the command line share it.
+// Package rules defines the meaning and the validity of access rules. Nodes and the command line share this package.
 package rules
 
 import (

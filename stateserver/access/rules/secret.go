@@ -17,8 +17,8 @@ func checkSecret(pattern string) error {
 	return nil
 }
 
-// MayUse reports whether a job may use a secret, which is env:NAME or file:NAME. A file name that points outside its directory
-// matches only a grant of all files, because its target depends on symbolic links.
+// MayUse reports whether a job may use a secret, which is written env:NAME or file:NAME. A file name that points outside its
+// directory matches only a grant of all files, because symbolic links determine which file such a name refers to.
 func MayUse(grants []*holdfastv1.SecretGrant, job, secret string) bool {
 	_, name, _ := strings.Cut(secret, ":")
 	steps := slices.Contains(strings.Split(name, "/"), "..")

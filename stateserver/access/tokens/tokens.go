@@ -24,10 +24,11 @@ const minLength = 16
 
 // Entry is one token.
 type Entry struct {
-	// Name is the user's name. Several tokens may share it, for example while a token is being replaced.
+	// Name is the user's name. Several tokens may have the same name, for example while a token is being replaced.
 	Name   string   `yaml:"name"`
 	Groups []string `yaml:"groups,omitempty,flow"`
-	// SHA256 is the hash of the token, hexadecimal. Token is the token itself, for files that are secret. One of them is set.
+	// SHA256 is the hash of the token, in hexadecimal. Token is the token itself, for use in a file that is kept secret. One of the
+	// two fields is set.
 	SHA256 string `yaml:"sha256,omitempty"`
 	Token  string `yaml:"token,omitempty"`
 	// Expires is zero for a token that never expires.
@@ -98,7 +99,7 @@ func (e Entry) Check() error {
 	return nil
 }
 
-// Format writes entries as Parse reads them.
+// Format encodes entries in the format that Parse reads.
 func Format(entries []Entry) ([]byte, error) {
 	if len(entries) == 0 {
 		return []byte("[]\n"), nil

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// checkDivided checks that very large lists and maps are stored entry by entry (package byentry) in their own key group, and
+// checkDivided checks that very large lists and maps are stored entry by entry (package byentry) in the key group of their key, and
 // survive snapshots and removals. A backend passes if it finds key groups with keyedstate.Batch and keyedstate.HashKey.
 func checkDivided(t T, f backend.Factory) {
 	n := newNode(t, f)

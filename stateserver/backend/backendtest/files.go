@@ -107,7 +107,7 @@ func (f *Files) Open(ctx context.Context, h *holdfastv1.StateHandle) (io.ReadClo
 	return &fileReader{h: h, r: bytes.NewReader(data), sum: sha256.Sum256(data), size: uint64(len(data))}, nil
 }
 
-// fileReader fails at the end of a file whose size or hash differs from its handle's.
+// fileReader returns an error at the end of a file if the file's size or hash differs from the one in the file's handle.
 type fileReader struct {
 	h    *holdfastv1.StateHandle
 	r    *bytes.Reader

@@ -23,8 +23,8 @@ func (s *slice) Entry() backend.Entry { return s.list[s.at-1] }
 func (s *slice) Err() error           { return nil }
 func (s *slice) Close() error         { return nil }
 
-// checkRescale loads the entries of subtasks into new subtasks with other key groups. Each must take only its own key groups, and
-// together they must have everything.
+// checkRescale loads the entries of subtasks into new subtasks with other key groups. Each new subtask must take only its own key
+// groups, and together the new subtasks must have all entries.
 func checkRescale(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -73,7 +73,7 @@ func checkRescale(t T, f backend.Factory) {
 	}
 }
 
-// `rescaled` fills a state, compares it with `want`, and returns the entries of its snapshot.
+// `rescaled` fills a state, compares that state with `want`, and returns the entries of the state's snapshot.
 func rescaled(t T, n *node, from, to keyedstate.SpaceConfig, files *Files, want *oracle, fill func(backend.State)) []backend.Entry {
 	t.Helper()
 	st := open(t, n, to)

@@ -31,7 +31,7 @@ func byPartition() keyedstate.SpaceConfig {
 	return s
 }
 
-// randomBatch builds ops of all kinds on few keys, so that they collide.
+// randomBatch builds ops of all kinds on few keys, so that several ops hit the same key.
 func randomBatch(r *rand.Rand, space keyedstate.SpaceConfig, keys, ops int) *batch {
 	b := &batch{}
 	for range ops {

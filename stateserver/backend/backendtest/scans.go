@@ -82,7 +82,7 @@ func checkScanUnderWrites(t T, f backend.Factory) {
 	closeState(t, st)
 }
 
-// readAll reads Entries to their end, checks their order, and closes them.
+// readAll reads all entries of `es`, checks that they are in order, and closes `es`.
 func readAll(t T, es backend.Entries) []backend.Entry {
 	t.Helper()
 	var out []backend.Entry

@@ -116,8 +116,8 @@ func checkCutUnderWrites(t T, f backend.Factory) {
 	}
 }
 
-// checkFullSnapshots and checkIncrementalSnapshots check that each of a series of snapshots restores its state, including snapshots
-// taken after a restore.
+// checkFullSnapshots and checkIncrementalSnapshots check that each snapshot in a series restores the state that it captured. The
+// series includes snapshots taken after a restore.
 func checkFullSnapshots(t T, f backend.Factory)        { rowOfSnapshots(t, f, false) }
 func checkIncrementalSnapshots(t T, f backend.Factory) { rowOfSnapshots(t, f, true) }
 

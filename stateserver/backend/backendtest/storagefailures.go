@@ -87,8 +87,8 @@ func churn(t T, st backend.State, o *oracle, round int) {
 	}
 }
 
-// checkWriteAgain checks that a snapshot whose write failed at any point can be written again after changes, and still holds the
-// state at the cut. The next snapshot, which builds on it, must be right too.
+// checkWriteAgain checks that a failed snapshot write can be retried, wherever the write failed. The retried snapshot must hold the
+// state at the cut, even if the state has changed since. The next snapshot, which builds on the retried one, must be right too.
 func checkWriteAgain(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -125,8 +125,9 @@ func checkWriteAgain(t T, f backend.Factory) {
 	}
 }
 
-// checkAfterRestore checks that a restored state can be cut at once for any checkpoint, including 0 and the one that it was
-// restored from. It must also allow a second cut for the same checkpoint, whether the first cut was written or aborted.
+// checkAfterRestore checks that a restored state can be cut at once for any checkpoint, including 0 and the checkpoint that the
+// state was restored from. The state must also allow a second cut for the same checkpoint, whether the first cut was written or
+// aborted.
 func checkAfterRestore(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

@@ -102,7 +102,7 @@ type recorder struct {
 	failures []string
 }
 
-// run runs a check until it returns, calls Fatalf or panics.
+// run runs a check until the check returns, calls Fatalf or panics.
 func (r *recorder) run(check func()) {
 	done := make(chan struct{})
 	go func() {

@@ -26,7 +26,7 @@ const PacedBytes = 1 << 20
 // ErrNoRoom means that the disk has no room for a download. The file can still be read remotely.
 var ErrNoRoom = errors.New("the disk has no room for a copy")
 
-// Fetch immediately downloads a file that came from Store.Name, unless it is already on disk. It may return ErrNoRoom,
+// Fetch immediately downloads a file that came from Store.Name, unless the file is already on disk. It may return ErrNoRoom,
 // ErrUnavailable, ErrLost or ctx's error.
 func (f *File) Fetch(ctx context.Context) error {
 	s, e := f.s, f.e

@@ -116,7 +116,7 @@ func (f *File) Disown() {
 	f.closeDescriptors()
 }
 
-// Want requests that a file from Store.Name be downloaded in the background, whenever it is missing and the disk has room.
+// Want requests a background download of a file from Store.Name whenever the file is missing and the disk has room.
 func (f *File) Want(need Need) {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package filestore keeps copies of checkpoint files on the disk of a node, and reads the files that it lacks from other nodes or from the
-// checkpoint storage. Its rules are F1 to F5 in ../LARGE-STATE.md.
+// Package filestore keeps copies of checkpoint files on the disk of a node, and reads the files that the node lacks from other
+// nodes or from the checkpoint storage. Its rules are F1 to F5 in ../LARGE-STATE.md.
 package filestore
 
 import (
@@ -187,7 +187,8 @@ func (s *Store) Evict(bytes int64) {
 	s.startWorker() // so that downloads resume when there is room again
 }
 
-// evict is like Evict, for copies with at most the given need. It reports whether it could free enough bytes. The caller holds mu.
+// evict is like Evict, but deletes only copies whose need is at most `most`. It reports whether it could free enough bytes. The
+// caller holds mu.
 func (s *Store) evict(bytes int64, most Need) bool {
 	type candidate struct {
 		e    *entry

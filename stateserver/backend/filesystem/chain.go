@@ -11,7 +11,7 @@ import (
 )
 
 // A snapshot is a chain of files: a full file, followed by files of changes that each build on the previous ones. These constants
-// limit the length of a chain: once there are enough small files, they are merged into one.
+// limit the length of a chain: once it has enough small files, those files are merged into one.
 const (
 	maxSmall  = 16
 	maxMerged = 32
@@ -105,7 +105,7 @@ func (c *chains) add(checkpoint uint64, ch *chain) {
 	c.written[checkpoint] = ch
 }
 
-// `shared` returns the part in the form in which a later snapshot refers to it.
+// `shared` returns a copy of the part for a later snapshot to reuse. If the part is a file, the copy's handle is marked as shared.
 func (p part) shared() part {
 	p.handle = proto.CloneOf(p.handle)
 	p.handle.Shared = p.handle.File != "" // inline parts are repeated in each ack

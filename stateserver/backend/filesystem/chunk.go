@@ -18,7 +18,7 @@ func refOf(chunk, off int) ref { return ref(chunk<<16 | off/unit) }
 func (r ref) chunk() int       { return int(r >> 16) }
 func (r ref) off() int         { return int(r&0xffff) * unit }
 
-// chunk is a segment of a table's log of entries. Entries are appended to it, and never move within it.
+// chunk is a segment of a table's log of entries. Entries are appended to a chunk, and never move within the chunk.
 type chunk struct {
 	data []byte // nil: the number is free
 	used int

@@ -54,8 +54,8 @@ func (s *state) cleanUp(sections []keyedstate.Section) {
 // cost estimates the work of cleaning a table.
 func (t *table) cost() int64 { return int64(t.entries) + t.bytes/64 }
 
-// dropExpired removes all expired entries from the states with a TTL that are above their limit, and reports whether there were any
-// such states.
+// dropExpired removes all expired entries from each state that has a TTL and is above its size limit. It reports whether there was
+// any such state.
 func (s *state) dropExpired() (dropped bool) {
 	for si := range s.states {
 		limit := s.cfg.States[si].MaxBytes

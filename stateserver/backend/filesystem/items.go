@@ -32,7 +32,7 @@ func (it *items) reset() {
 func (it *items) entry(r ref) entry { return entry(it.data[r.chunk()][r.off():]) }
 
 // collect gathers the entries that table t had at generation `gen` and that changed after generation `from`. For a full snapshot it
-// gathers all entries, without tombstones. The caller holds s.mu; collect releases it briefly from time to time.
+// gathers all entries, without tombstones. The caller holds s.mu; collect releases the lock briefly from time to time.
 func (it *items) collect(s *state, t *table, from, gen uint32, full bool) error {
 	for i := 0; i < len(t.chunks); i++ {
 		if !full && t.chunks[i].newest <= from {
@@ -69,7 +69,8 @@ func (it *items) add(e entry, r ref, from, gen uint32, full bool) {
 	it.list = append(it.list, item{r: r, tomb: tomb})
 }
 
-// `order` returns the items in key order. If a key was deleted and set again, its value comes before its deletion.
+// `order` returns the items in key order. If a key was deleted and set again, the item with the value comes before the item with
+// the deletion.
 func (it *items) order() []keysort.Place {
 	tombLast := func(i, j uint32) int {
 		switch a, b := it.list[i], it.list[j]; {

@@ -4,8 +4,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// valuesFit reports whether every list and map stays within the size limit, even if a single key received all the operands for its
-// state.
+// valuesFit reports whether every list and map would stay within the size limit even if all the operands for a state went to a
+// single key.
 func (s *state) valuesFit(sections []keyedstate.Section) bool {
 	hashes := s.batch.Hashes()
 	for i := range sections {

@@ -1,8 +1,8 @@
 package filesystem
 
 // warmBatch is how many lookups are prefetched at a time. A lookup in a state that exceeds the processor's caches needs two
-// dependent memory accesses. `warm` makes these accesses for a whole batch first, so that the processor overlaps them (as in
-// raftstore/keyed).
+// dependent memory accesses. `warm` makes these accesses for a whole batch first, so that the processor overlaps the accesses (as
+// in raftstore/keyed).
 const warmBatch = 32
 
 // `warm` prefetches the slots and entries of up to warmBatch keys. It first touches every slot at which a search begins, and then

@@ -12,8 +12,8 @@ const minGarbage = 4 << 10
 const leastShare = 64
 
 // reclaim frees memory once more than a third of the table's log is dead. It drops a chunk with only dead entries at once.
-// Otherwise it picks the chunk with the largest share of garbage, moves its live entries to the tail, and drops it. Each change
-// therefore moves at most one chunk. Nothing is reclaimed while an open snapshot has yet to be written.
+// Otherwise it picks the chunk with the largest share of garbage, moves that chunk's live entries to the tail, and drops the chunk.
+// Each change therefore moves at most one chunk. Nothing is reclaimed while an open snapshot has yet to be written.
 func (t *table) reclaim(er *era) {
 	if t.dead <= minGarbage || t.dead <= t.used/3 || er.held {
 		return

@@ -16,7 +16,7 @@ const restoredGen = 1
 const checkEvery = 1 << 14
 
 // Restore implements [backend.State]. The restored entries belong to generation 1, which is then sealed, so that the first cut
-// contains none of them.
+// contains no restored entry.
 func (s *state) Restore(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle) error {
 	if s.err != nil {
 		return s.err
@@ -67,8 +67,8 @@ func (s *state) restoreFile(ctx context.Context, files backend.Files, h *holdfas
 	}
 }
 
-// `presize` grows the tables to their final size, assuming that keys are spread evenly. Each entry takes at least three bytes of
-// the file, which bounds the number of entries.
+// `presize` grows the tables to their final size, assuming that keys are spread evenly. The number of entries is capped by the
+// file's size, because each entry takes at least three bytes of the file.
 func (s *state) presize(entries []int64, size uint64) {
 	for si := range s.states {
 		groups := s.states[si].groups

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// Scan implements [backend.State]. Tables have no order, so reading a page looks at every entry of each key group that it touches.
+// Scan implements [backend.State]. Tables have no order, so reading a page looks at every entry of each key group that the page
+// touches.
 func (s *state) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
 	if s.err != nil {
 		return page, next, false, s.err

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// slackTombs is the number of bytes by which tombstones may exceed the size of the state. Beyond that they are dropped, and the
-// next snapshot is a full one.
+// slackTombs is the number of bytes by which tombstones may exceed the size of the state. Beyond that, the tombstones are dropped,
+// and the next snapshot is a full one.
 const slackTombs = 1 << 20
 
 // snapshot implements [backend.Snapshot].

@@ -15,8 +15,9 @@ var errClosed = errors.New("the state is closed")
 
 // state implements [backend.State].
 //
-// mu synchronizes the owner's changes with the goroutine of an open snapshot while that goroutine collects its entries. Entries
-// from before a cut never change, so that goroutine copies them without holding mu. Get and Scan change nothing, and take no lock.
+// mu keeps the owner from changing the state while the goroutine of an open snapshot is collecting entries. Entries from before a
+// cut never change, so that goroutine copies the collected entries without holding mu. Get and Scan change nothing, and take no
+// lock.
 type state struct {
 	cfg keyedstate.SpaceConfig
 	err error // why the state is unusable

@@ -6,8 +6,8 @@ import (
 
 // era holds the state-wide values that every table needs.
 type era struct {
-	// `gen` is the generation that new changes belong to. A cut seals the generation, which makes its entries immutable, and starts
-	// the next one.
+	// `gen` is the generation that new changes belong to. A cut seals the generation, which makes that generation's entries
+	// immutable, and starts the next generation.
 	gen uint32
 	// `full` is the generation of the full file in the newest completed snapshot. Deletions up to that generation are no longer
 	// needed.
@@ -23,7 +23,7 @@ type era struct {
 }
 
 // table holds the entries of one state in one key group, without a pointer for each key. It is an open-addressing index over a log
-// of entries in chunks. A slot is 0, or hash<<32 | ref with the low 32 bits of the key's hash.
+// of entries in chunks. An empty slot is 0. Any other slot is hash<<32 | ref, where hash is the low 32 bits of the key's hash.
 type table struct {
 	slots   keyedstate.Index
 	chunks  []chunk  // chunk 0 is never used, so an occupied slot is never 0
@@ -45,8 +45,8 @@ func newTable(entries int, memory *footprint) *table {
 	return &table{slots: make(keyedstate.Index, slots), chunks: make([]chunk, 1, 4), memory: memory}
 }
 
-// find returns the slot of a key and its entry, or the free slot where it would
-// go. hash is the low half of the key's hash.
+// find returns the slot and the entry of a key. If the key is missing, find returns the free slot where the key would go. `hash` is
+// the low half of the key's hash.
 func (t *table) find(hash uint32, key []byte) (slot uint32, r ref, ok bool) {
 	slots, mask := t.slots, uint32(len(t.slots)-1)
 	for i := hash & mask; ; i = (i + 1) & mask {
@@ -60,7 +60,7 @@ func (t *table) find(hash uint32, key []byte) (slot uint32, r ref, ok bool) {
 	}
 }
 
-// `get` returns the value of a key without copying it. A nil table is empty.
+// `get` returns the value of a key without copying the value. A nil table is empty.
 func (t *table) get(hash uint32, key []byte) ([]byte, bool) {
 	if t == nil {
 		return nil, false
@@ -120,7 +120,7 @@ func (t *table) insert(slot, hash uint32, r ref) {
 	}
 }
 
-// remove deletes a key if it exists. If a snapshot may contain the key, it leaves a tombstone for the next snapshot.
+// remove deletes a key if it exists. If a snapshot may contain the key, remove leaves a tombstone for the next snapshot.
 func (t *table) remove(er *era, hash uint32, key []byte) {
 	slot, r, ok := t.find(hash, key)
 	if !ok {

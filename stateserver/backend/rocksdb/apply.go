@@ -188,9 +188,8 @@ func (s *State) resetBatches() {
 	}
 }
 
-// `commit` applies the batches to their trees. If a cut is still being captured, a batch must not be flushed to a table before the
-// capture ends. So `commit` first waits for the capture if the batch could fill the memtable, or if a manual compaction could flush
-// it.
+// `commit` applies the batches to their trees. While a cut is being captured, no batch may be flushed to a table. So `commit` first
+// waits for the capture to end if a batch could fill the memtable, or if a manual compaction could flush the batch.
 func (s *State) commit() error {
 	for _, t := range s.trees {
 		if t.batch.Empty() {

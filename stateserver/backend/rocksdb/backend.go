@@ -69,7 +69,7 @@ type Backend struct {
 	cache *pebble.Cache
 	files *pebble.FileCache
 	store *filestore.Store
-	// ownsStore is set if the backend created its own file store, because the node gave it none.
+	// ownsStore is set if the backend created its own file store, because the node supplied none.
 	ownsStore bool
 	fs        vfs.FS
 
@@ -167,8 +167,8 @@ func (b *Backend) memTableSize() uint64 {
 }
 
 // baseLevel returns the maximum size of the level below level 0, for memtables of the given size. Flushed tables are merged with
-// that whole level, so if it were much larger than they are, compactions would mostly rewrite old data. The size is capped because
-// a checkpoint flushes a memtable long before it is full.
+// that whole level. If the level were much larger than the flushed tables, compactions would mostly rewrite old data. The result is
+// capped because a checkpoint flushes a memtable long before the memtable is full.
 func baseLevel(memTable uint64) int64 { return int64(min(2*memTable, 16<<20)) }
 
 // closedState unregisters a state that has been closed.

@@ -4,8 +4,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// The type `unseen` decides which operations can be written without reading their key. Keys are hashed into slots, each with a few
-// bytes of information that hold for every key in the slot.
+// The type `unseen` decides which operations can be written without reading their key. Keys are hashed into slots. Each slot stores
+// a few bytes of information that is true of every key in the slot.
 type unseen struct {
 	// `waiting` counts, for each slot, the operations that have been merged since one of the slot's keys was last read. A high
 	// count forces a read. This keeps a key from accumulating many operands, all of which a lookup would have to apply.

@@ -67,7 +67,7 @@ func (s *State) Cut(checkpoint uint64) (backend.Snapshot, error) {
 	return &snapshot{s: s, c: c}, nil
 }
 
-// describe returns the part of a snapshot's description that does not depend on its files.
+// describe returns the part of a snapshot's description that does not depend on the snapshot's files.
 func (s *State) describe() meta {
 	m := meta{Space: s.cfg, Spans: make([][]spanMeta, len(s.layout)), Tallies: map[string]tallies{}}
 	for state, spans := range s.layout {
@@ -81,7 +81,7 @@ func (s *State) describe() meta {
 	return m
 }
 
-// `capture` waits for the flushes, collects the tables and measures them.
+// `capture` waits for the flushes, and then collects and measures the tables.
 func (s *State) capture(c *capture) error {
 	for _, t := range c.trees {
 		if err := s.await(t.flushed); err != nil {

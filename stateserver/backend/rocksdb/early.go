@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// earlyUploads uploads the large tables of compactions between checkpoints (rule F10). Failures are ignored: the next checkpoint
-// then uploads the table itself, and any leftover file becomes an orphan when the attempt ends.
+// earlyUploads uploads the large tables that compactions produce, without waiting for the next checkpoint (rule F10). Failures are
+// ignored: the next checkpoint then uploads the table itself, and any leftover file becomes an orphan when the attempt ends.
 type earlyUploads struct {
 	worker sync.WaitGroup
 
@@ -133,7 +133,7 @@ func (e *earlyUploads) begin(checkpoint uint64, base *backend.Base) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if base == nil || base.ID >= checkpoint {
-		// The outcome is unknown, and older files may have become invisible: neither use nor delete them.
+		// The outcome is unknown, and older files may have become invisible: neither use nor delete those files.
 		clear(e.files)
 		return
 	}

@@ -27,8 +27,9 @@ func (l *logger) Errorf(format string, args ...any) {
 // errFatal is the panic value that Fatalf uses to unwind through Pebble to a method of this package.
 var errFatal = errors.New("pebble has hit a fatal error")
 
-// Fatalf implements pebble.Logger. It must not return. Pebble expects it to end the process, but here only the state is lost.
-// Within a call from this package, Fatalf unwinds to that call. In one of Pebble's own goroutines, it ends that goroutine.
+// Fatalf implements pebble.Logger. It must not return. Pebble expects Fatalf to end the process, but here only the state is lost.
+// If this package called into Pebble, Fatalf unwinds the stack to that call. In one of Pebble's own goroutines, Fatalf ends the
+// goroutine.
 func (l *logger) Fatalf(format string, args ...any) {
 	l.fail(fmt.Errorf("%w: %s", errFatal, fmt.Sprintf(format, args...)))
 	if calledFromHere() {

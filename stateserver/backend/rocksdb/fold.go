@@ -11,7 +11,7 @@ import (
 const maxTrees = 4
 
 // `folding` describes a tree whose keys are being moved into another tree (rule F9). The source tree keeps stale copies of the
-// moved keys outside its spans, so it must never be the target of a fold. A restore removes the stale copies.
+// moved keys outside its spans, so that tree must never be the target of a fold. A restore removes the stale copies.
 type folding struct{ from, into *tree }
 
 // planFold chooses the next tree to fold, if any.

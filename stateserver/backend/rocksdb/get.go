@@ -165,7 +165,8 @@ func (w *worker) seek(l *lookup, t *tree, r *row) (err error) {
 		if err := w.closeIterator(); err != nil {
 			return err
 		}
-		// The lowest level has most keys, and its filters cost more than they save unless most of the requested keys do not exist.
+		// The lowest level has most keys, and that level's filters cost more time than they save unless most of the requested keys
+		// do not exist.
 		if w.it, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: l.absent}); err != nil {
 			return err
 		}
@@ -192,7 +193,7 @@ func (w *worker) get(l *lookup, t *tree, r *row) error {
 	return errors.Join(w.take(l, r, v), closer.Close())
 }
 
-// `take` copies a key's stored value into its row, unless the value has expired.
+// `take` copies a key's stored value into the key's row, unless the value has expired.
 func (w *worker) take(l *lookup, r *row, v []byte) error {
 	value, ok, err := stored(v)
 	if ok && l.st.TTLMs > 0 && l.nowMs != 0 {

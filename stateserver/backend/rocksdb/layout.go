@@ -30,7 +30,7 @@ func (p position) keyIn(number uint32) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, number), p...)
 }
 
-// span is the range [from, to) of one state, with the tree that owns it.
+// span is the key range [from, to) of one state, together with the tree that owns the range.
 type span struct {
 	from, to position
 	tree     *tree

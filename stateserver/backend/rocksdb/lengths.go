@@ -7,15 +7,15 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// `lengths` holds an upper bound for the length of every list and map, so that most of them can grow without being read. Keys fall
-// into slots by their hash, and a slot has one bound for all its keys. Operations only raise the bounds; a survey of the tree
-// brings them down again.
+// `lengths` holds an upper bound for the length of every list and map, so that most lists and maps can grow without being read.
+// Keys fall into slots by their hash, and a slot has one bound for all its keys. Operations only raise the bounds; a survey of the
+// tree lowers the bounds again.
 type lengths struct {
 	// `bounds` holds each slot's bound in bytes. Nil means that all bounds are 0.
 	bounds []uint32
 	// `unknown` is set while the bounds are invalid, because the tree was restored or loaded.
 	unknown bool
-	// readsLeft counts down the reads that are forced by bounds being too high. When it runs out, the next survey begins.
+	// readsLeft is how many more reads may be forced by bounds that are too high. When it reaches zero, the next survey begins.
 	readsLeft int64
 	survey    *survey // nil if none is running
 }
@@ -35,8 +35,9 @@ type survey struct {
 const (
 	// leastReads is the minimum number of forced reads between two surveys.
 	leastReads = 1 << 15
-	// These constants give the cost of one read: in the same time, a survey scans about entriesPerRead entries or bytesPerRead
-	// bytes. They are used to keep surveys of a large state so rare that they cost less than the reads that trigger them.
+	// These constants express the cost of one read: in the time that a read takes, a survey scans about entriesPerRead entries or
+	// bytesPerRead bytes. The constants are used to space out the surveys of a large state, so that the surveys cost less than the
+	// reads that trigger them.
 	entriesPerRead, bytesPerRead = 8, 4 << 10
 )
 
@@ -66,8 +67,8 @@ func (l *lengths) grow(slot uint64, p *pending, limit int64) bool {
 	return fits
 }
 
-// mayGrow returns the maximum number of bytes that an operand can add to a stored value. With a TTL, each element or entry, which
-// takes at least 4 bytes, gains a timestamp of 8 bytes.
+// mayGrow returns the maximum number of bytes that an operand can add to a stored value. Each element or entry takes at least 4
+// bytes of the operand and, if the state has a TTL, gains a timestamp of 8 bytes.
 func mayGrow(st *keyedstate.StateConfig, operand []byte) int64 {
 	if st.TTLMs > 0 {
 		return 3 * int64(len(operand))
@@ -104,7 +105,8 @@ func (s *State) tendLengths() error {
 	return nil
 }
 
-// beginSurvey begins a survey of the trees. It may see later changes too, which only makes its bounds higher than they need to be.
+// beginSurvey begins a survey of the trees. The survey may see later changes too, which only makes the resulting bounds higher than
+// necessary.
 func (s *State) beginSurvey() {
 	ctx, cancel := context.WithCancel(context.Background())
 	v := &survey{grown: make([]uint32, slots), longest: make([]uint32, slots), cancel: cancel, done: make(chan struct{})}

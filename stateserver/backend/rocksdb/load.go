@@ -20,7 +20,7 @@ import (
 // values.
 const loadTable = 64 << 20
 
-// Load implements backend.State. Entries arrive sorted, so Load builds whole tables from them and hands those to Pebble.
+// Load implements backend.State. Entries arrive sorted, so Load builds whole tables from them and hands the tables to Pebble.
 func (s *State) Load(ctx context.Context, from backend.Entries) error {
 	if err := s.alive(); err != nil {
 		return err

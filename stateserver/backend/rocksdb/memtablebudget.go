@@ -5,9 +5,9 @@ package rocksdb
 type room struct {
 	most uint64 // bytes of the largest memtable
 
-	// The field `size` is a lower bound on the memtable's capacity. Pebble starts with firstMemTable, and doubles the capacity each
-	// time a memtable fills up, until it reaches the maximum. So once toSize more bytes have been written, the capacity has
-	// certainly doubled.
+	// The field `size` is a lower bound on the memtable's capacity. toSize is the number of bytes that must still be written before
+	// the capacity has certainly doubled. Pebble starts with a capacity of firstMemTable, and doubles the capacity each time a
+	// memtable fills up, up to the maximum.
 	size, toSize uint64
 	// sinceCut is an upper bound on the size of the changes since the last cut.
 	sinceCut uint64

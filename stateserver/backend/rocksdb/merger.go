@@ -32,7 +32,7 @@ func newMerger(cfg *keyedstate.SpaceConfig) *pebble.Merger {
 	}}
 }
 
-// merge collects the operands of one key. Pebble passes them either newest first or oldest first.
+// merge collects the operands of one key. Pebble passes the operands either newest first or oldest first.
 type merge struct {
 	st *keyedstate.StateConfig
 	// `base` is the stored value that precedes the operations, if one was found.
@@ -111,7 +111,7 @@ func (m *merge) add(o *operand) {
 	m.ops = append(m.ops, own)
 }
 
-// fold merges the last operation and o into one, if their kind allows it.
+// fold merges the last operation and o into one, if operations of their kind can be combined.
 func (m *merge) fold(last, o *operand) bool {
 	if last.timed || o.timed || o.op == keyedstate.OpAppend {
 		return false // lists are concatenated once, at the end

@@ -17,8 +17,8 @@ const Format = "rocksdb"
 // metaName is the name of the snapshot part that holds everything except the tables.
 const metaName = "META"
 
-// These are the format versions of the META part. A snapshot uses the lowest version that can describe it, so that nodes of an
-// earlier release can read it.
+// These are the format versions of the META part. A snapshot uses the lowest version that can describe the snapshot, so that nodes
+// of an earlier release can read the part.
 const (
 	// oneTree is the version with a single tree, which stores the states under their own numbers.
 	oneTree = 1
@@ -30,7 +30,7 @@ const (
 type meta struct {
 	Version int                    `json:"version"`
 	Space   keyedstate.SpaceConfig `json:"space"`
-	// Files holds the files of the only tree in version 1. In version 2, Trees and Spans replace it.
+	// Files holds the files of the only tree in version 1. In version 2, Trees and Spans replace Files.
 	Files map[string][]byte `json:"files,omitempty"`
 	Trees []treeMeta        `json:"trees,omitempty"`
 	// Spans is the layout, indexed like Space.States.
@@ -123,7 +123,7 @@ func (m *meta) check() error {
 }
 
 var (
-	// tableRE matches the name of a table in a snapshot: the prefix of its tree, and its file name.
+	// tableRE matches the name of a table in a snapshot: the prefix of the table's tree, followed by the table's file name.
 	tableRE = regexp.MustCompile(`^([0-9]+_)?([0-9]{6,20}\.sst)$`)
 	// smallRE matches the names of the other files that a tree needs.
 	smallRE = regexp.MustCompile(`^(MANIFEST-[0-9]+|OPTIONS-[0-9]+|CURRENT|marker\.[a-z-]+\.[0-9]+\.[A-Za-z0-9-]+)$`)

@@ -25,7 +25,7 @@ const (
 
 var errValue = errors.New("the database has a value that this backend did not write")
 
-// operand is one operation that has not been applied to its value yet.
+// operand is one operation that has not been applied to the value of its key yet.
 type operand struct {
 	op    keyedstate.Op
 	timed bool

@@ -11,16 +11,16 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// formatVersion is the Pebble format of all files, including those in checkpoints. Later versions of Pebble can read it.
+// formatVersion is the Pebble format of all files, including those in checkpoints. Later versions of Pebble can read this format.
 const formatVersion = pebble.FormatColumnarBlocks
 
 // memTables is how many memtables a state may have before writes wait: the active memtable, the memtable of a cut, and two that
 // wait to be flushed. With that many, a cut need not wait for an earlier flush.
 const memTables = 4
 
-// manifestBytes is the size limit of Pebble's manifest. It is so low that Pebble rewrites the manifest as soon as the edits in it
-// outnumber the tables. A short manifest matters because each checkpoint copies it, and Pebble allocates 32 KiB for every edit that
-// it copies.
+// manifestBytes is the size limit of Pebble's manifest. The limit is so low that Pebble rewrites the manifest as soon as the
+// manifest's edits outnumber the tables. A short manifest matters because each checkpoint copies the manifest, and Pebble allocates
+// 32 KiB for every edit that is copied.
 const manifestBytes = 4 << 10
 
 // options returns the settings of a tree that do not depend on the node's memory.
@@ -48,7 +48,7 @@ func (t *tree) options() *pebble.Options {
 	return o
 }
 
-// readerOptions returns the options for reading a single table of a tree without its cache.
+// readerOptions returns the options for reading a single table of a tree without the tree's cache.
 func readerOptions(tree *pebble.Options) sstable.ReaderOptions {
 	o := tree.Clone()
 	o.EnsureDefaults()
@@ -59,7 +59,7 @@ func readerOptions(tree *pebble.Options) sstable.ReaderOptions {
 var errWrongBytes = errors.New("wrong bytes were read from a table")
 
 // `events` returns a listener that marks the state as lost on any Pebble background error. Pebble would otherwise retry a failed
-// flush forever, while writers wait for it.
+// flush forever, while writers wait for that flush.
 func (t *tree) events() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: func(err error) {

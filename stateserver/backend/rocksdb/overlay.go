@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// overlay holds in-memory copies of some keys of the tree, with the operations of one batch applied to them.
+// overlay holds in-memory copies of some keys of the tree, with the operations of one batch applied to the copies.
 type overlay struct {
 	s     *State
 	nowMs int64

@@ -102,8 +102,8 @@ func (s *State) start(ctx context.Context, files backend.Files, donors []*donor,
 	return cmp.Or(ctx.Err(), s.err())
 }
 
-// takeTree adds a donor's tree and its spans, if the tree owns any keys of this state. It records in `foreign` the other key ranges
-// that the tree may hold.
+// takeTree adds a donor's tree and that tree's spans, if the tree owns any keys of this state. takeTree records in `foreign` the
+// other key ranges that the tree may hold.
 func (s *State) takeTree(ctx context.Context, files backend.Files, d *donor, m treeMeta, foreign map[*tree][]pebble.KeyRange) error {
 	taken := map[int][]span{}
 	var others []pebble.KeyRange
@@ -142,7 +142,7 @@ func (s *State) takeTree(ctx context.Context, files backend.Files, d *donor, m t
 }
 
 // `number` assigns each state a number in a donor's tree: either the state's old number or one that the tree has not used. The
-// merge operator still knows the dropped states, since a compaction may encounter them before they are excised.
+// merge operator still knows the dropped states, since a compaction may encounter their keys before the keys are excised.
 func (t *tree) number(cfg *keyedstate.SpaceConfig, d *donor, m treeMeta) {
 	used, kept := map[uint32]keyedstate.StateConfig{}, map[int]uint32{}
 	for old, st := range d.Space.States {
@@ -166,7 +166,7 @@ func (t *tree) number(cfg *keyedstate.SpaceConfig, d *donor, m treeMeta) {
 	slices.SortFunc(t.stored.States, func(a, b keyedstate.StateConfig) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// nameFiles writes the small files of a donor's tree, and makes its tables visible without reading them.
+// nameFiles writes the small files of a donor's tree, and makes the tree's tables visible without reading those tables.
 func (t *tree) nameFiles(ctx context.Context, files backend.Files, d *donor, m treeMeta) (err error) {
 	for name, content := range m.Files {
 		f, err := t.fs.FS.Create(t.fs.root+name, vfs.WriteCategoryUnspecified)

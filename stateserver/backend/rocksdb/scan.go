@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// Scan implements backend.State. Pebble keeps entries in scan order, so the cost of a page depends only on its size.
+// Scan implements backend.State. Pebble keeps entries in scan order, so the cost of a page depends only on the page's size.
 func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
 	if err := s.alive(); err != nil {
 		return page, next, false, err

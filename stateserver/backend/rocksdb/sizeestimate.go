@@ -18,7 +18,8 @@ func (a amount) reaches(limit amount) bool {
 }
 
 var (
-	// sampleLimit is the maximum amount of data that is read to estimate a state's size. Old versions of entries count towards it.
+	// sampleLimit is the maximum amount of data that is read to estimate a state's size. Old versions of entries count towards the
+	// limit.
 	sampleLimit = amount{entries: 1 << 14, bytes: 8 << 20}
 	// leastSample is the minimum part of a sample that must come from complete key groups. A smaller part does not represent the
 	// other groups.
@@ -26,8 +27,8 @@ var (
 	noLimit     = amount{entries: math.MaxInt64, bytes: math.MaxInt64}
 )
 
-// Bytes implements backend.State. A small state is counted. A large one is estimated from its tables, so the estimate omits data
-// that is still in the memtable.
+// Bytes implements backend.State. The entries of a small state are counted. The size of a large state is estimated from its tables,
+// so the estimate omits data that is still in the memtable.
 func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil {
@@ -92,8 +93,8 @@ func (x span) walkTables(state int) (walked, error) {
 //
 // Tables also hold entries that were deleted or overwritten. measureTables finds the share of live bytes in the first key groups,
 // and assumes that share for the whole state, since keys are spread over the groups by hash. If even a single key group is too
-// large to read, it assumes that each deletion cancels one value. An overwritten entry then counts twice until a compaction merges
-// both versions.
+// large to read, measureTables assumes that each deletion cancels one value. An overwritten entry then counts twice until a
+// compaction merges both versions.
 func (x span) measureTables(state int) (amount, error) {
 	w, err := x.walkTables(state)
 	if err != nil || w.ended {
@@ -139,14 +140,14 @@ type walked struct {
 	// The field `live` is the state's data in the range that was walked. The field `stored` is all that the tree stores for that range,
 	// including old versions and deletions.
 	live, stored amount
-	// The field `ended` is set if the walk has reached the end of its range. Otherwise the field `group` is the key group in which it
-	// stopped.
+	// The field `ended` is set if the walk has reached the end of its range. Otherwise the field `group` is the key group in which
+	// the walk stopped.
 	ended bool
 	group uint32
 }
 
-// `walk` counts the entries of a key range from its start. It stops once the stored entries that it has passed reach the given
-// limit.
+// `walk` counts the entries of a key range, beginning at the start of the range. It stops once the stored entries that it has
+// passed reach the given limit.
 func walk(db *pebble.DB, keys *pebble.IterOptions, limit amount) (w walked, err error) {
 	it, err := db.NewIter(keys)
 	if err != nil {

@@ -81,8 +81,8 @@ func (sn *snapshot) Release() {
 	}
 }
 
-// byHash returns the files of a base by their hashes. Names are not unique: two attempts that were restored from one checkpoint
-// give the same name to different tables.
+// byHash returns the files of a base snapshot, keyed by hash. Names would not be unique keys: two attempts that were restored from
+// one checkpoint give the same name to different tables.
 func byHash(base *backend.Base) map[string]*holdfastv1.StateHandle {
 	if base == nil {
 		return nil
@@ -96,7 +96,8 @@ func byHash(base *backend.Base) map[string]*holdfastv1.StateHandle {
 	return files
 }
 
-// writeTable returns the handle of a table in a checkpoint: a file of the base, an early upload, or a file that it writes now.
+// writeTable returns the handle of a table in a checkpoint. The handle refers to a file of the base snapshot, to an early upload,
+// or to a file that writeTable writes now.
 func (s *State) writeTable(ctx context.Context, files backend.Files, t *table, inBase map[string]*holdfastv1.StateHandle, incremental bool) (*holdfastv1.StateHandle, error) {
 	select {
 	case t.uploading <- struct{}{}:

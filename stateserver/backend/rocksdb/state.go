@@ -25,7 +25,8 @@ type State struct {
 	takeDisk func(n int) error
 	yield    func()
 
-	// The owner changes the trees and the layout while it holds the lock `shape`. Bytes takes that lock from other goroutines.
+	// `shape` guards the trees and the layout. The owner holds it while changing them. Bytes, which may run on other goroutines,
+	// takes it too.
 	shape    sync.RWMutex
 	trees    []*tree
 	layout   layout
@@ -67,7 +68,7 @@ func (s *State) configure(cfg keyedstate.SpaceConfig) {
 // saves package byentry a search.
 func (s *State) HasNoRows(state int) bool { return !s.mayHaveRows[state] }
 
-// `do` calls f on the trees. An error from f or from background work marks the state as lost, unless it is a refusal.
+// `do` calls f on the trees. An error from f or from background work marks the state as lost, unless the error is a refusal.
 func (s *State) do(what string, f func() error) error {
 	if err := s.alive(); err != nil {
 		return err

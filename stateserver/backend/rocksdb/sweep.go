@@ -8,7 +8,7 @@ import (
 )
 
 // sweeper repeatedly walks through the states with a TTL, and removes expired entries. Each batch advances the walk, and a timer
-// advances it while batches are rare.
+// advances the walk while batches are rare.
 type sweeper struct {
 	states []int    // indexes in cfg.States of the states with a TTL
 	state  int      // index in states
@@ -25,7 +25,7 @@ type sweeper struct {
 }
 
 const (
-	// sweepPerBatch and sweepPerOp are how many entries the walk examines for each batch and for each of its operations.
+	// sweepPerBatch and sweepPerOp are how many entries the walk examines for each batch and for each operation in the batch.
 	sweepPerBatch = 64
 	sweepPerOp    = 1
 	// sweepSlice is the number of entries examined by a step that no batch triggered.

@@ -51,7 +51,8 @@ func (t *table) release() {
 	}
 }
 
-// errObsolete is the error of background work that read a table after its file was deleted. The state does not need that table.
+// errObsolete is the error of background work that read a table after the table's file was deleted. The state does not need that
+// table.
 var errObsolete = errors.New("the table is obsolete")
 
 const (

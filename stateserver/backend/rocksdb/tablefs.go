@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// tableFS is the file system that Pebble sees. It presents a tree's tables as files in the tree's directory, wherever their bytes
-// are stored. It delegates all other files to the disk.
+// tableFS is the file system that Pebble sees. It presents a tree's tables as files in the tree's directory, wherever the tables'
+// bytes are stored. tableFS delegates all other files to the disk.
 type tableFS struct {
 	*disk
 	store *filestore.Store

@@ -25,8 +25,8 @@ func (t tally) plus(o tally) tally {
 // `tallies` maps each state number to its tally.
 type tallies map[uint32]tally
 
-// listAgain is the maximum number of times that the tables are relisted because a compaction changed them while they were being
-// read.
+// listAgain is the maximum number of times that the tables are relisted because a compaction replaced some of them during the
+// reading.
 const listAgain = 20
 
 // inTables sums the tallies of the tree's tables for the state with the given number.
@@ -67,8 +67,8 @@ func (t *tree) addTables(number uint32) (sum tally, err error) {
 	return sum, err
 }
 
-// `share` estimates one state's tally in a table of which a part has been excised. `fraction` is the fraction of the file that the
-// table still covers, and `first` and `last` are the range of states in it.
+// `share` estimates one state's tally in a table that has been partly excised. `fraction` is the fraction of the file that the
+// table still covers. `first` and `last` are the lowest and highest state numbers in the table.
 func (all tallies) share(number, first, last uint32, fraction float64) tally {
 	var whole, within int64
 	for n, t := range all {
@@ -100,9 +100,9 @@ func (t *tree) talliesOf(x *table, number uint32, only bool) (tallies, error) {
 // seqNumBytes is the number of bytes that Pebble adds to each key in the sizes that it records.
 const seqNumBytes = 8
 
-// readTable computes a table's tallies. Pebble records the totals of every table, and they are enough if the table has a single
-// state. A table with several states is read in full: Pebble shows no values to property collectors, so sizes cannot be recorded by
-// state while the table is written.
+// readTable computes a table's tallies. If the table holds a single state, the totals that Pebble records for every table are
+// enough. A table with several states must be read in full. Sizes cannot be recorded by state while a table is written, because
+// Pebble shows no values to property collectors.
 func (t *tree) readTable(x *table, number uint32, only bool) (out tallies, err error) {
 	f := x.open(t.fs.life)
 	f.sequential = !only

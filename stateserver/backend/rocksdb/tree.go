@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// tree is one Pebble database of a state. The state's layout says which keys it owns.
+// tree is one Pebble database of a state. The state's layout says which keys the tree owns.
 type tree struct {
 	id int
 	// `restored` is set if the tree came from a snapshot.
@@ -29,7 +29,7 @@ type tree struct {
 	readerOptions sstable.ReaderOptions
 	// inLastCut holds the tables of the last cut, or the tables that were restored.
 	inLastCut []*table
-	// abandoned is set if Pebble was interrupted in the middle of an operation, so that closing it would block forever.
+	// abandoned is set if Pebble was interrupted in the middle of an operation, so that closing the database would block forever.
 	abandoned atomic.Bool
 }
 

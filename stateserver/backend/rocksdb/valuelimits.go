@@ -4,17 +4,17 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// `size` tracks the size of a state that has a size limit. Far below the limit, the tracked size is an upper bound that needs no
-// reads, because every operation counts as a new key. When that bound reaches the limit, the state is counted. The size is then
-// exact, and each operation reads its key, until the state is far below the limit again.
+// `size` tracks the size of a state that has a size limit. Far below the limit, the tracked size is only an upper bound: every
+// operation counts as a new key, so no reads are needed. When that bound reaches the limit, the state's actual size is counted. The
+// tracked size then stays exact, at the cost of a read for each operation, until the state is far below the limit again.
 type size struct {
 	bytes   int64
 	exact   bool
 	unknown bool // set after a restore: the state must be counted first
 }
 
-// admit refuses sections that would leave a state above its limit, as package keyed does. Nothing changes then, except that expired
-// entries may have been removed.
+// admit refuses sections that would leave a state above its limit, as package keyed does. After a refusal nothing has changed,
+// except that expired entries may have been removed.
 func (s *State) admit(sections []keyedstate.Section, nowMs int64) error {
 	if !s.limited {
 		return nil
@@ -68,7 +68,7 @@ func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (s
 	}
 }
 
-// measure makes z exact if the bound could reach the limit, and stops tracking it exactly when the size is far below the limit.
+// measure makes z exact if the bound could reach the limit, and stops exact tracking when the size is far below the limit.
 func (s *State) measure(z *size, state int, bound int64) error {
 	st := &s.cfg.States[state]
 	if z.exact {

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// Client holds the connections to one Kafka cluster under one principal. Any number of sinks with the same properties may share it, and it is
-// safe for concurrent use.
+// Client holds the connections to one Kafka cluster under one principal. Any number of sinks with the same properties may share a
+// Client. A Client is safe for concurrent use.
 type Client struct {
 	kafka    *kgo.Client
 	settings settings
@@ -27,7 +27,7 @@ type Client struct {
 	hook     publish.Hook
 	fenced   func()
 	node     string
-	// throttled maps broker ids to the time until which a quota forbids sending to them.
+	// throttled maps each broker id to the time until which a quota forbids sending to that broker.
 	throttled sync.Map
 }
 
@@ -40,8 +40,8 @@ func WithHook(h publish.Hook) Option { return func(c *Client) { c.hook = h } }
 // From sets the name of the publishing node, which appears in error messages.
 func From(node string) Option { return func(c *Client) { c.node = node } }
 
-// OnFenced calls f whenever a broker refuses a request because its epoch is outdated: another publisher has a newer one (E8), or
-// the transaction has expired. f may be called concurrently.
+// OnFenced calls f whenever a broker refuses a request because the request's epoch is outdated: another publisher has a newer epoch
+// (E8), or the transaction has expired. f may be called concurrently.
 func OnFenced(f func()) Option { return func(c *Client) { c.fenced = f } }
 
 // NewClient creates a client from a producer's properties, whose references to secrets must be resolved. It does not wait for a connection.

@@ -65,7 +65,7 @@ func (p *target) judge(ctx context.Context, producer *producer, out *publish.Out
 func (p *target) divide(ctx context.Context, refused *refusedError) {
 	were := min(p.limit, p.c.settings.maxRequest, refused.size)
 	p.limit = max(were/2, 1)
-	// Halve even batches that were within the topic's limit, because compression has made them larger.
+	// Halve even batches that were within the topic's limit, because compression has made the batches larger.
 	if most, err := strconv.Atoi(p.c.settingOf(ctx, refused.topic, "max.message.bytes")); err == nil && tooLarge(refused) && most < were {
 		p.limit = max(most, 1)
 	}
@@ -81,7 +81,7 @@ func (p *target) mark(ctx context.Context, producer *producer, m publish.Marker)
 }
 
 // produce sends the records of units, in the transaction of the producer. The function `marker` is called once all records are in
-// flight, and before their answers are awaited.
+// flight, and before produce waits for the brokers' answers.
 func (p *target) produce(ctx context.Context, producer *producer, output *publish.Output, marker func() error) error {
 	if output.Records() == 0 {
 		return marker()
@@ -121,8 +121,8 @@ func (p *target) produce(ctx context.Context, producer *producer, output *publis
 	return err
 }
 
-// transact publishes units in one transaction: their records, and the marker, which is sent while the last records are in flight.
-// It returns nil once the commit is confirmed.
+// transact publishes the records of units and the marker in one transaction. The marker is sent while the last records are in
+// flight. transact returns nil once the commit is confirmed.
 func (p *target) transact(ctx context.Context, producer *producer, next publish.Marker, out *publish.Output) error {
 	write := func() error { return producer.writeMarker(ctx, p.topics[0], next) }
 	if err := p.produce(ctx, producer, out, write); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/backoff"
 )
 
-// The types of coordinators, as FindCoordinator numbers them.
+// The types of coordinators, numbered as in a FindCoordinator request.
 const (
 	groupCoordinator int8 = 0
 	txnCoordinator   int8 = 1
@@ -30,8 +30,8 @@ type coordinators struct {
 // `sleeping` is how long a group's coordinator may refuse to read offsets before it is considered stuck. See `wake`.
 const sleeping = time.Second
 
-// sleepingAnswer is how long a stuck coordinator may take to refuse. It waits for its offsets.commit.timeout.ms, which is 5 s by
-// default.
+// sleepingAnswer is how long a stuck coordinator may take to refuse a request. Such a coordinator waits for its
+// offsets.commit.timeout.ms, which is 5 s by default.
 const sleepingAnswer = 7 * time.Second
 
 // request sends a request to a coordinator. It retries only while the broker says that the request was not executed, and for at

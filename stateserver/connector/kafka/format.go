@@ -60,7 +60,7 @@ func (p *target) batches(ctx context.Context, out *publish.Output, f func(publis
 }
 
 // prepare fetches the schemas before a transaction begins. While a bad row blocks the sink, `prepare` also encodes the output
-// without sending it, so that the records before that row are not written and aborted again and again.
+// without sending anything, so that the records before that row are not written and aborted again and again.
 func (e *rowEncoder) prepare(ctx context.Context, out *publish.Output) error {
 	if e.encoder == nil && out.Records() > 0 {
 		schemas, err := e.format.Fetch(ctx, e.env.Registry())

@@ -16,8 +16,8 @@ type partitioner struct {
 	sticky  int32 // the partition for records without a key; -1 if none is chosen
 }
 
-// partition returns the partition of a record. That is the explicit partition if it is not negative, and otherwise the partition of
-// the key. Records without a key go to the sticky partition.
+// partition returns the partition of a record. That is the explicit partition unless `explicit` is negative, and otherwise the
+// partition of the key. Records without a key go to the sticky partition.
 func (p *partitioner) partition(key []byte, null bool, explicit int32) (int32, error) {
 	if explicit >= 0 {
 		if int(explicit) >= len(p.nodes) {

@@ -136,7 +136,7 @@ func (o *outlet) deliver(node int32, d *delivery) error {
 	return nil
 }
 
-// produce sends batches to a broker, and resends those that it did not accept.
+// produce sends batches to a broker, and resends the batches that the broker did not accept.
 func (o *outlet) produce(node int32, batches []batch) error {
 	patience := backoff.New(5*time.Millisecond, 200*time.Millisecond)
 	for began := time.Now(); ; {
@@ -156,12 +156,12 @@ func (o *outlet) produce(node int32, batches []batch) error {
 	}
 }
 
-// request sends batches once. The result `left` lists the batches that the broker has temporarily refused, and the result `why` is the
-// error of one of them.
+// request sends batches once. The result `left` lists the batches that the broker has temporarily refused, and the result `why` is
+// the error of one of those batches.
 //
-// NOT_ENOUGH_REPLICAS is returned before anything is written. A broker also returns it for a transaction that it could not verify
-// with the coordinator. Kafka 4 verifies one request at a time for each transaction, and fails the first when a second arrives,
-// such as the marker that is sent alongside the records.
+// NOT_ENOUGH_REPLICAS is returned before anything is written. A broker also returns this error if the broker could not verify the
+// transaction with the coordinator. Kafka 4 verifies one request at a time for each transaction, and fails the first request when a
+// second arrives. The second can be the marker, which is sent alongside the records.
 func (o *outlet) request(node int32, batches []batch) (left []batch, why, err error) {
 	resp, err := o.p.c.send(o.ctx, node, o.requestOf(batches))
 	o.p.answer(err)

@@ -29,7 +29,7 @@ func defaultSettings() settings {
 	}
 }
 
-// `table` lists the supported property names: those of Kafka's Java producer, and librdkafka's where they differ.
+// `table` lists the supported property names: the names in Kafka's Java producer, and any different names that librdkafka uses.
 func (s *settings) table() kafkaconf.Table {
 	t := kafkaconf.Table{
 		Client: "producer", Reader: "the host", Brokers: "the brokers that the output goes to",

@@ -18,7 +18,7 @@ import (
 // `place` identifies a record by its checkpoint and its 1-based number in that checkpoint's output.
 type place struct{ unit, record uint64 }
 
-// refusedError reports a batch that its topic refuses because of its content.
+// refusedError reports that a topic refuses a batch because of the batch's content.
 type refusedError struct {
 	topic string
 	at    topicPartition
@@ -35,7 +35,7 @@ type refusedError struct {
 func (e *refusedError) Error() string { return e.err.Error() }
 func (e *refusedError) Unwrap() error { return e.err }
 
-// refusesContent reports whether a broker has permanently refused a batch because of its content.
+// refusesContent reports whether a broker has permanently refused a batch because of the batch's content.
 func refusesContent(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) || errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord)
 }
@@ -108,7 +108,7 @@ func (p *target) complete(ctx context.Context, out *publish.Output, e *refusedEr
 	}
 }
 
-// settingOf returns a configuration value of a topic, or "" if it is not set or the principal may not read it.
+// settingOf returns a configuration value of a topic, or "" if the value is not set or the principal may not read that value.
 func (c *Client) settingOf(ctx context.Context, topic, name string) string {
 	r := kmsg.NewDescribeConfigsRequestResource()
 	r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, topic, []string{name}
@@ -153,9 +153,9 @@ func (p *target) find(ctx context.Context, out *publish.Output, at place) (r rec
 // errTaken means that a previously refused record is now accepted, so the units can be published.
 var errTaken = errors.New("the broker has accepted a record that it refused earlier")
 
-// tryRefused tests whether the broker still refuses the record that it last refused. It sends only that record, so that the records
-// before it are not repeatedly written and aborted. The transaction is aborted even if the record is accepted; the next transaction
-// then publishes everything.
+// tryRefused tests whether the broker still refuses the record that it last refused. It sends only that record, so that the
+// preceding records are not repeatedly written and aborted. The transaction is aborted even if the record is accepted; the next
+// transaction then publishes everything.
 func (p *target) tryRefused(ctx context.Context, producer *producer, output *publish.Output) error {
 	r, err := p.find(ctx, output, p.refused.records[0])
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // whole cost, so sharing lets a publisher catch up (E7).
 const togetherBytes = 4 << 20
 
-// requestRoom is the approximate size of a request without its batches.
+// requestRoom is the approximate size of a request, not counting the batches.
 const requestRoom = 512
 
 // target publishes one sink id to Kafka.
@@ -31,7 +31,7 @@ type target struct {
 	tried bool
 	// `producer` holds the epoch under which the marker was last read.
 	producer *producer
-	// The field `refused` says why the last transaction with records failed, if a topic refused one of them.
+	// The field `refused` says why the last transaction with records failed, if a topic refused one of the records.
 	refused *refusedError
 	// `rows` is nil unless the sink has a format.
 	rows *rowEncoder

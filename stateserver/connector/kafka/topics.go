@@ -52,7 +52,8 @@ func (c *Client) tryTopics(ctx context.Context, topics []string) error {
 	return nil
 }
 
-// leadersOf returns the partition leaders of topics. It fetches them again if any topic is missing from the cache or has expired.
+// leadersOf returns the partition leaders of topics. It fetches the leaders again if any topic is missing from the cache or has
+// expired.
 func (c *Client) leadersOf(ctx context.Context, topics []string) ([]leaders, error) {
 	if out := c.topics.get(topics); out != nil {
 		return out, nil
@@ -135,8 +136,9 @@ func (t *topicCache) forget(topics []string) {
 // ErrTopicStays means that a topic was not deleted, and that retrying will not help.
 var ErrTopicStays = errors.New("the topic stays")
 
-// DeleteTopic deletes the named topic if its id is in the list `created`. The request identifies the topic by id, so it cannot
-// delete a new topic with the same name. A topic that does not exist is not an error. Retry after any error except [ErrTopicStays].
+// DeleteTopic deletes the named topic if the topic's id is in the list `created`. The request identifies the topic by id, so the
+// request cannot delete a new topic with the same name. A topic that does not exist is not an error. Retry after any error except
+// [ErrTopicStays].
 func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byte) error {
 	if len(created) == 0 {
 		return fmt.Errorf("%w: the job is not known to have created %q: the topic existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)

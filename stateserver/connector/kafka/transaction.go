@@ -24,7 +24,7 @@ type producer struct {
 	pid     int64
 	epoch   int16
 	timeout time.Duration
-	// `began` is the earliest time at which the transaction may have begun, or zero if it has not.
+	// `began` is the earliest time at which the transaction may have begun, or zero if the transaction has not begun.
 	began time.Time
 	// `ended` is set once the commit has been sent.
 	ended bool
@@ -41,7 +41,7 @@ type topicPartition struct {
 }
 
 // initProducer acquires a new epoch (E8). An earlier epoch may have left a transaction open. If that transaction's outcome is
-// decided, initProducer waits for it to finish, and otherwise aborts it.
+// decided, initProducer waits for the transaction to finish. Otherwise initProducer aborts the transaction.
 func (k *coordinators) initProducer(ctx context.Context, timeout time.Duration) (*producer, error) {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = &k.id
@@ -116,7 +116,7 @@ func (p *target) newestMarker(ctx context.Context, s publish.Sequence) (newest p
 	return newest, nil
 }
 
-// begin records the start of the transaction, from which its timeout runs.
+// begin records when the transaction starts. The transaction's timeout runs from that time.
 func (p *producer) begin() {
 	if p.began.IsZero() {
 		p.began = time.Now()
@@ -176,12 +176,12 @@ func (p *producer) addGroup(ctx context.Context) error {
 	return err
 }
 
-// wake begins a transaction that contains only the group. The next epoch aborts it, which writes an abort marker to the partition
-// that stores the group's offsets.
+// wake begins a transaction that contains only the group. The next epoch aborts that transaction, which writes an abort marker to
+// the partition that stores the group's offsets.
 //
 // That write unblocks a stuck coordinator. A newly elected Kafka 4 coordinator may fail to notice that the data it has loaded is
-// replicated. Until something is written to its partition, it makes requests for stable offsets wait for offsets.commit.timeout.ms
-// and then answers NOT_COORDINATOR: see DESIGN.md.
+// replicated. Until something is written to that partition, the coordinator makes requests for stable offsets wait for
+// offsets.commit.timeout.ms and then answers NOT_COORDINATOR: see DESIGN.md.
 func (p *producer) wake(ctx context.Context) error { return p.addGroup(ctx) }
 
 // writeMarker puts the marker into the transaction.
@@ -221,7 +221,7 @@ func (p *producer) commit(ctx context.Context) error {
 	return p.end(ctx, true)
 }
 
-// abort aborts the transaction if that is safe, so that readers can continue sooner. It is unsafe while writes are in flight:
+// abort aborts the transaction if that is safe, so that readers can continue sooner. Aborting is unsafe while writes are in flight:
 // brokers that do not verify transactions (before KIP-890) would add those writes to the epoch's next transaction. In that case the
 // next epoch aborts the transaction and fences the writes.
 func (p *producer) abort(ctx context.Context) {

@@ -13,10 +13,11 @@ import (
 // partitions.
 const windowBytes = 4 << 20
 
-// windowCopies is how many windows a commit holds in memory: those in flight, and the open one before and after encoding.
+// windowCopies is how many windows a commit holds in memory: the windows in flight, and two copies of the open window, before and
+// after encoding.
 const windowCopies = windowsOnTheirWay + 2
 
-// `window` groups the records of a unit by partition, and sends them as batches.
+// `window` groups the records of a unit by partition, and sends the records as batches.
 type window struct {
 	p       *producer
 	out     *outlet

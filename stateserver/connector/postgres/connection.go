@@ -76,7 +76,8 @@ const neutral = "host=none port=5432 user=none dbname=none password=none passfil
 	"sslcertmode=allow sslnegotiation=postgres connect_timeout=0 target_session_attrs=read-write channel_binding=prefer require_auth='' " +
 	"min_protocol_version=3.0 max_protocol_version=3.0"
 
-// connection is one database session. It keeps no state between transactions, so it also works through a connection pooler.
+// connection is one database session. No session state is kept between transactions, so a connection also works through a
+// connection pooler.
 type connection struct {
 	pg      *pgconn.PgConn
 	user    string
@@ -134,7 +135,7 @@ func tlsConfig(a address, secrets map[string]string) (*tls.Config, error) {
 	return c, nil
 }
 
-// close ends the session, which rolls back its transaction.
+// close ends the session, which rolls back any open transaction.
 func (c *connection) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -21,8 +21,8 @@ const (
 var errTrialEnded = rows.Reject("the trial has ended")
 
 // writeChecked writes the output, and checks deferred constraints after the last row. A failed check does not identify the
-// offending rows. So after a failure, writeChecked searches for those rows and writes the output again without them. As a last
-// resort, it writes the output with all constraints immediate (rule K21).
+// offending rows. So after a failure, writeChecked searches for those rows and writes the output again without those rows. As a
+// last resort, it writes the output with all constraints immediate (rule K21).
 func (w *writer) writeChecked(ctx context.Context) error {
 	for searches := 0; ; searches++ {
 		failure, err := w.underSavepoint(ctx, func() error {
@@ -134,7 +134,7 @@ func replaces(later, earlier change) bool {
 	return true
 }
 
-// recordID identifies a record within an output. One row can produce several records, for example an additional delete of its
+// recordID identifies a record within an output. One row can produce several records, for example an additional delete of the row's
 // former key.
 type recordID struct {
 	index   uint64

@@ -39,9 +39,9 @@ func hasCode(err error, prefixes ...string) bool {
 // `raised` reports whether an error comes from RAISE in a function, which may choose any code and message.
 func raised(e *pgconn.PgError) bool { return e.Routine == "exec_stmt_raise" }
 
-// causedByData reports whether a statement may have failed because of the values in it. Types and triggers can raise any error
-// code, so it returns true for all codes except those about the connection, the transaction, the server's resources and the user's
-// privileges.
+// causedByData reports whether a statement may have failed because of the values that the statement contains. Types and triggers
+// can raise any error code, so causedByData returns true for all codes except those about the connection, the transaction, the
+// server's resources and the user's privileges.
 func causedByData(err error) bool {
 	e, fromServer := errors.AsType[*pgconn.PgError](err)
 	switch {
@@ -74,7 +74,7 @@ var reasons = map[string]string{
 	"P0001": "a trigger raised an exception",
 }
 
-// reasonOf says why the server rejected a row, without any of its values.
+// reasonOf says why the server rejected a row, without quoting any of the row's values.
 func reasonOf(e *pgconn.PgError, t *table) string {
 	reason, name := cmp.Or(reasons[e.Code], "PostgreSQL does not accept it"), e.ColumnName
 	for _, c := range t.columns {
@@ -100,7 +100,7 @@ func (c config) explain(err error) error {
 	return &publish.Problem{Message: fmt.Sprintf("cannot write to %s: %s", c.place(), cause), Transient: !lasting, Err: err}
 }
 
-// causeOf describes an error, and reports whether it needs the user's attention. pgx has no types for some errors.
+// causeOf describes an error, and reports whether the error needs the user's attention. pgx has no types for some errors.
 func causeOf(err error) (cause string, lasting bool) {
 	server, _ := errors.AsType[*pgconn.PgError](err)
 	unverified, _ := errors.AsType[*tls.CertificateVerificationError](err)

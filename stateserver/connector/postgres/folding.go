@@ -6,7 +6,8 @@ import "slices"
 type folding struct {
 	*decoder
 	index map[string]int
-	// These hold, for each key, the row that deletes it and the row to write after that. Either may be nil.
+	// For each key, `deletes` holds the row that deletes the key, and `writes` holds the row to write after the deletion. Either
+	// may be nil.
 	deletes, writes [][]cell
 	scratch         []byte
 }

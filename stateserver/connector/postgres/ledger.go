@@ -22,7 +22,8 @@ const ledgerRows, ledgerBytes = 10_000, 8 << 20
 // ledger keeps the provisional rows of an upsert sink in the table holdfast_provisional, in the transaction of a commit (rule K19).
 type ledger struct {
 	to *target
-	// `sink` identifies the sink. It is the same for all generations of a job, because their results have the same origins.
+	// `sink` identifies the sink. The value is the same for all generations of a job, because the results of all generations have
+	// the same origins.
 	sink string
 	// The field `used` is set if the ledger has or may have rows. The field `stored` is the value of that flag before the commit.
 	used, stored bool
@@ -97,7 +98,7 @@ func (l *ledger) create(ctx context.Context) (exists bool, err error) {
 	return false, db.exec(ctx, "ROLLBACK TO ledger; RELEASE ledger")
 }
 
-// `entry` is an output row together with the information that the ledger needs about it.
+// `entry` is an output row together with the information that the ledger needs about the row.
 type entry struct {
 	publish.Row
 	// `mark` is nil for a final row. `keyed` is false for a withdrawal, and for a row that is going to be rejected.

@@ -12,7 +12,7 @@ const nameBytes = 63
 
 func truncated(name string) string { return strings.ToValidUTF8(name[:min(len(name), nameBytes)], "") }
 
-// `unquoted` returns a name as the server reads it when it has no quotes. The server changes the case of ASCII letters only.
+// `unquoted` returns a name as the server would read the name without quotes. The server changes the case of ASCII letters only.
 func unquoted(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// quietWait is how long a sink waits silently for another sink. After that, it reports that it is waiting.
+	// quietWait is how long a sink waits silently for another sink. After that time, the waiting sink reports the wait.
 	quietWait = 2 * time.Second
 	// parentWait is the longest that a sink waits for the sink of a child table. The wait is limited because the two sinks may be
 	// waiting for each other.

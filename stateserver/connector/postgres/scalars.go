@@ -122,8 +122,8 @@ func withEra(text string) string {
 
 var durationPart = regexp.MustCompile(`[-+]?[\d.]+`)
 
-// intervalEncoder accepts a number only from a change event, and reads it as microseconds; the server would read it as seconds. If
-// an ISO 8601 duration has a leading sign, it moves that sign to each of the parts.
+// intervalEncoder accepts a number only from a change event, and reads it as microseconds; the server would read the number as
+// seconds. If an ISO 8601 duration has a leading sign, the encoder moves that sign to each part of the duration.
 func intervalEncoder(conv *rows.Converter, text encoder, d dialect) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		if d.ofChange && !v.IsText() {

@@ -19,14 +19,15 @@ type table struct {
 	key     []int // indexes of columns
 	// nullKeys is set if the key's index is NULLS NOT DISTINCT, so that null is a value of the key like any other.
 	nullKeys bool
-	// noArbiter is set if ON CONFLICT cannot be used with the key, because its constraint is deferrable or the table is a view.
+	// noArbiter is set if ON CONFLICT cannot be used with the key, because the key's constraint is deferrable or the table is a
+	// view.
 	noArbiter bool
 	view      bool
 	// `generated` lists the names of the columns that the database computes.
 	generated []string
 	// rowSecurity is set if policies apply, which rules out COPY.
 	rowSecurity bool
-	// `rules` is set if rewrite rules apply to the table, as they do to every view. COPY would bypass them.
+	// `rules` is set if rewrite rules apply to the table, as they do to every view. COPY would bypass the rules.
 	rules bool
 }
 
@@ -78,8 +79,8 @@ WHERE indrelid = $1 AND indisunique AND indisvalid AND indpred IS NULL AND index
 
 func isTrue(value []byte) bool { return string(value) == "t" }
 
-// describe reads the table's schema, and checks that the sink can write to it. The name is taken literally, or else as schema.table,
-// or else in lower case.
+// describe reads the table's schema, and checks that the sink can write to the table. The table's name is taken literally, or else
+// as schema.table, or else in lower case.
 func describe(ctx context.Context, db *connection, c config) (*table, error) {
 	literal, qualified := c.tableNames()
 	r := db.query(ctx, tableQuery, literal, qualified, unquoted(qualified))

@@ -16,7 +16,8 @@ const (
 	// commitBytes is the maximum size of a transaction, unless a single checkpoint's output is larger. keyedCommitBytes applies
 	// instead if the sink has a key, because a larger transaction can combine more changes of the same key.
 	commitBytes, keyedCommitBytes = 64 << 20, 256 << 20
-	// firstLockTimeout is how long a commit waits for the marker's row before it suspects that a zombie publisher holds it.
+	// firstLockTimeout is how long a commit waits for the lock on the marker's row. After that time, the commit suspects that a
+	// zombie publisher holds the lock.
 	firstLockTimeout = 2 * time.Second
 )
 
@@ -84,7 +85,7 @@ func (t *target) Commit(ctx context.Context, expected publish.Found, next publis
 	return t.ended(err)
 }
 
-// begin starts the transaction, and moves the marker in it.
+// begin starts the transaction, and updates the marker within that transaction.
 func (t *target) begin(ctx context.Context, expected publish.Found, next publish.Marker) error {
 	if err := t.db.exec(ctx, fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL application_name = '%s'; SET LOCAL lock_timeout = %d;
 		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,

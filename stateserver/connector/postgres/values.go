@@ -32,7 +32,7 @@ func (c column) canonical() bool {
 	return ok
 }
 
-// dialect says how to read the values whose form depends on their origin.
+// dialect says how to read values whose form depends on where they come from.
 type dialect struct {
 	parseJSON string
 	// ofChange is set for rows from change events, whose values are in Debezium's forms.
@@ -117,7 +117,8 @@ func bitEncoder(text encoder) encoder {
 	}
 }
 
-// bytesEncoder returns an encoder that accepts bytes as rows encode them, as well as PostgreSQL's hexadecimal notation.
+// bytesEncoder returns an encoder that accepts bytes in the encoding that rows use, as well as in PostgreSQL's hexadecimal
+// notation.
 func bytesEncoder(conv *rows.Converter) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		b, err := conv.Bytes(v, 0)

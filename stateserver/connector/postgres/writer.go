@@ -80,7 +80,7 @@ func (w *writer) writeOutput(ctx context.Context) error {
 	return w.writeChunks(ctx, w.records)
 }
 
-// record is a row of the output. If the field `removes` is set, its key is to be deleted, because the row was withdrawn.
+// record is a row of the output. If the field `removes` is set, the row's key is to be deleted, because the row was withdrawn.
 type record struct {
 	publish.Row
 	removes bool
@@ -117,8 +117,8 @@ func (w *writer) withFormerKeys(f func(record) error) func(record) error {
 	}
 }
 
-// tryFolded writes the rows, discarding each row as soon as a later one replaces it, so that memory use depends only on the number
-// of keys. It cannot identify a failing row, so on a failure it undoes its work and returns false.
+// tryFolded writes the rows, discarding each row as soon as a later one replaces it. Memory use therefore depends only on the
+// number of keys. tryFolded cannot identify a failing row, so on a failure it undoes its work and returns false.
 func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 	failure, err := w.underSavepoint(ctx, func() error {
 		limit := w.room(foldingBytes)
@@ -207,8 +207,8 @@ func (w *writer) underSavepoint(ctx context.Context, write func() error) (failur
 	}
 }
 
-// `apply` writes changes under a savepoint. If the write fails because of the data, it applies each half in turn. It rejects only a
-// change that fails on its own.
+// `apply` writes changes under a savepoint. If the write fails because of the data, `apply` retries with each half of the changes
+// in turn. It rejects only a change that fails on its own.
 func (w *writer) apply(ctx context.Context, changes []change) error {
 	if len(changes) == 0 {
 		return nil
@@ -246,8 +246,8 @@ func (w *writer) failedAlone(ctx context.Context, c change, failure error) (err 
 	return w.reject(ctx, c.record, reasonOf(e, w.table))
 }
 
-// blameValues decides whether the values of a change caused a failure. It returns nil if so, which is the case if the server cannot
-// even parse them. Otherwise it returns the failure as a problem of the sink.
+// blameValues decides whether the values of a change caused a failure. The values are at fault if the server cannot even parse
+// them, and blameValues then returns nil. Otherwise it returns the failure as a problem of the sink.
 func (w *writer) blameValues(ctx context.Context, c change, failure error) error {
 	unparsed, err := w.underSavepoint(ctx, func() error { return w.run(ctx, w.groupsOf([][]cell{c.cells})[0], "TABLE given").Err })
 	if unparsed != nil || err != nil {

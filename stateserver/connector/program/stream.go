@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// queue passes the batches of one operator's sinks to whichever of its streams is free.
+// queue passes the batches of one operator's sinks to whichever of the operator's streams is free.
 type queue struct {
 	calls   chan call
 	streams atomic.Int32
@@ -80,7 +80,7 @@ func receive(ctx context.Context, stream stream, answers chan<- *simplev1.Delive
 	}
 }
 
-// exchange sends a batch and returns its answer. If none comes, it ends the stream and returns nil.
+// exchange sends a batch and returns its answer. If no answer comes, exchange ends the stream and returns nil.
 func exchange(ctx context.Context, end func(error), stream stream, c call, answers <-chan *simplev1.DeliverRequest) *simplev1.DeliverRequest {
 	timer := time.AfterFunc(c.timeout, func() {
 		end(status.Errorf(codes.Unavailable, "the batch %s was not answered within %s", c.batch.Id, c.timeout))

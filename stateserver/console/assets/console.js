@@ -1,4 +1,4 @@
-// This script keeps a page up to date, and switches between the dark and light themes. Every page also works without it.
+// This script keeps a page up to date, and switches between the dark and light themes. Every page also works without the script.
 "use strict";
 
 const root = document.documentElement;
@@ -19,8 +19,8 @@ function offerThemes(button) {
   button.hidden = false;
 }
 
-// morph changes the children of an element to match those of another. Unchanged nodes stay, and keep their focus, selection and
-// scroll position. Forms and the open state of details are left as the reader set them.
+// morph changes the children of an element to match the children of another element. Unchanged nodes stay, and keep their focus,
+// selection and scroll position. Forms and the open state of details are left as the user set them.
 function morph(old, next) {
   const wanted = [...next.childNodes];
   wanted.forEach((node, i) => {

@@ -17,8 +17,8 @@ func ofPublishers() []crashpoint.Point {
 	}
 }
 
-// crash kills or pauses a publisher at the given crash point. Another publisher takes over and makes progress. Then the first one
-// continues if it can, and more units are completed.
+// crash kills or pauses a publisher at the given crash point. Another publisher takes over and makes progress. Then the first
+// publisher continues if it can, and more units are completed.
 func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 	l := r.Log(t, 2)
 	first := l.Assign()
@@ -66,7 +66,7 @@ func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 	}
 }
 
-// crashClosing is like crash, but the publisher belongs to a job that has taken the sink over and is closing it. Meanwhile a
+// crashClosing is like crash, but the publisher belongs to a job that has taken the sink over and is closing the sink. Meanwhile a
 // publisher of the original job still holds an abandoned unit.
 func (r Rig) crashClosing(t *testing.T, o Order, deaf bool) {
 	l := r.Log(t, 2)

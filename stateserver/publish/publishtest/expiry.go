@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// `expired` checks that, after the brokers abort a slow transaction, its unit is published in a transaction with a longer timeout.
+// `expired` checks that, after the brokers abort a slow transaction, that transaction's unit is published in a transaction with a
+// longer timeout.
 func (r Rig) expired(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)

@@ -109,7 +109,7 @@ func (l *Log) Damage(id uint64, f func([]byte) []byte) {
 }
 
 // Heir returns the log of a second job that takes over the sink, with all units completed so far. If `closes` is set, the second
-// job closes the sink when it has published them. The original log continues, unaware of the new one.
+// job closes the sink after publishing those units. The original log continues, unaware of the new one.
 func (l *Log) Heir(closes bool) *Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -211,7 +211,7 @@ type Assignment struct {
 	deaf bool
 	// While `lagging` is set, Sequence returns the stale view, but Confirmed does not.
 	lagging bool
-	// While `trusting` is set, the assignment counts as current even if it is not.
+	// While `trusting` is set, the assignment counts as current even if a newer assignment has replaced it.
 	trusting bool
 	// `muted` is the number of upcoming problems that will not be recorded.
 	muted int

@@ -152,7 +152,7 @@ func (r Rig) markersOfSubtasks(t *testing.T) {
 	a := r.Log(t, 2)
 	b := NewLog(strings.TrimSuffix(a.ID, "0")+"1", a.Topics...)
 	for round := range uint64(3) {
-		for _, l := range []*Log{a, b} { // alternate, so that each reads its marker after the other's commit
+		for _, l := range []*Log{a, b} { // alternate, so that each publisher reads its marker after the other's commit
 			l.Complete(t, Batch(fmt.Sprint(l.ID, round), 10, 10))
 			p := Start(t, r.Servers, l, l.Assign(), Order{})
 			await.Until(t, Patience, "its publisher", func() bool { return l.State().Published > round || asks(l) })
@@ -207,8 +207,8 @@ func (r Rig) unstable(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// epochFirst pauses a zombie publisher after it has read the marker, while another publisher commits. It checks that a publisher
-// takes its epoch before reading the marker; otherwise the zombie would publish the same units again (E8).
+// epochFirst pauses a zombie publisher after it has read the marker, while another publisher commits. epochFirst checks that a
+// publisher takes its epoch before reading the marker; otherwise the zombie would publish the same units again (E8).
 func (r Rig) epochFirst(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -227,7 +227,7 @@ func (r Rig) epochFirst(t *testing.T) {
 }
 
 // `heirs` lets a restored job take over the sinks while a fork of the job publishes the same units. A second restored job then
-// finds that the sinks are already closed at its Border.
+// finds that the sinks are already closed at the Border that both restored jobs share.
 func (r Rig) heirs(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 2)

@@ -63,7 +63,7 @@ func Start(t testing.TB, servers string, l *Log, a *Assignment, o Order, propert
 	return p.start(client.Target(l.ID, l.Topics, logger(t), client.Close))
 }
 
-// StartOn starts a publisher that writes to any target, and closes the target when it ends.
+// StartOn starts a publisher that writes to any target, and closes the target when the publisher ends.
 func StartOn(t testing.TB, target publish.Target, a *Assignment, o Order) *Publisher {
 	return newPublisher(t, a, o).start(target)
 }
@@ -138,7 +138,7 @@ func (p *Publisher) Met(at crashpoint.Point) int {
 // Fenced returns how often a broker has refused the publisher because of a stale epoch.
 func (p *Publisher) Fenced() int { return int(p.fenced.Load()) }
 
-// Ended reports whether Run has returned, and its result.
+// Ended reports whether Run has returned and, if so, returns Run's error.
 func (p *Publisher) Ended() (bool, error) {
 	select {
 	case <-p.done:

@@ -45,7 +45,7 @@ func Connect(sink connector.Sink, env *connector.Env, target string, properties 
 	return Connected{NewLog(fmt.Sprintf("job%d/out/all", logs.Add(1)), target), sink, spec, env, nil}
 }
 
-// Publish assigns the sink to a new publisher, and starts it.
+// Publish assigns the sink to a new publisher, and starts that publisher.
 func (c Connected) Publish(t testing.TB) *Publisher { return c.Start(t, c.Assign(), Order{}) }
 
 // Start starts a publisher for an assignment.
@@ -75,7 +75,7 @@ func (c Connected) backlogs() (all []connector.Backlog) {
 	return all
 }
 
-// Write completes a unit of rows, and waits until it is published.
+// Write completes a unit of rows, and waits until the unit is published.
 func (c Connected) Write(t testing.TB, values ...string) {
 	t.Helper()
 	c.AwaitPublished(t, c.Complete(t, Rows(values...)).ID)

@@ -94,8 +94,8 @@ func (r Rig) codecs(t *testing.T) {
 	}
 }
 
-// `large` publishes units that are too large to buffer, so that they are read twice and sent in many pieces to many partitions. The
-// publisher dies in the middle of a unit.
+// `large` publishes units that are too large to buffer, so that the units are read twice and sent in many pieces to many
+// partitions. The publisher dies in the middle of a unit.
 func (r Rig) large(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 7, 2)
@@ -139,7 +139,7 @@ func (r Rig) Configure(t testing.TB, topic, name, value string) {
 }
 
 // batchTooLarge checks that batches shrink to the topic's limit. An oversized record is reported, and is published once the topic
-// accepts it.
+// accepts the record.
 func (r Rig) batchTooLarge(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)

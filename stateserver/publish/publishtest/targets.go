@@ -22,7 +22,7 @@ type Place struct {
 	IDs func() []string
 	// DeadLetters counts the rejected rows that were kept. It is nil if the target accepts arbitrary bytes.
 	DeadLetters func() int
-	// Backup saves the rows and the marker, and returns a function that restores them. It is nil for a target that fences
+	// Backup saves the rows and the marker, and returns a function that restores both. Backup is nil for a target that fences
 	// publishers by epoch.
 	Backup func() (restore func())
 }
@@ -164,8 +164,8 @@ func (p Place) closed(t *testing.T) {
 	p.expect(t, 1)
 }
 
-// markerInPack tests the case in which a publisher commits a unit and dies before recording it in the log, and the unit is then
-// packed (K6).
+// markerInPack tests the case in which a publisher commits a unit and dies before recording the commit in the log, and the unit is
+// then packed (K6).
 func (p Place) markerInPack(t *testing.T) {
 	p.complete(t, 1)
 	p.Start(t, p.Assign(), Order{Point: crashpoint.CommitAnswered}).Reached()
@@ -178,7 +178,7 @@ func (p Place) markerInPack(t *testing.T) {
 	p.expect(t, 3)
 }
 
-// `damaged` checks that publishing stops before a unit whose bytes are corrupt, and resumes once they are repaired.
+// `damaged` checks that publishing stops before a unit whose bytes are corrupt, and resumes once the bytes are repaired.
 func (p Place) damaged(t *testing.T) {
 	p.complete(t, 1)
 	unit := p.complete(t, 2)

@@ -19,8 +19,8 @@ type (
 	ack        = holdfastv1.SubtaskAck
 )
 
-// checkpointState returns a checkpoint's state in Flink's terms, and the cause if it failed. A savepoint counts as completed once
-// it is written.
+// checkpointState returns a checkpoint's state in Flink's terms, and the cause if the checkpoint failed. A savepoint counts as
+// completed once it is written.
 func checkpointState(c *checkpoint) (string, *holdfastv1.Error) {
 	state, why := coordinator.OperationOf(c)
 	return strings.TrimPrefix(state.String(), "OPERATION_STATUS_"), why
@@ -30,8 +30,8 @@ func isSavepoint(c *checkpoint) bool {
 	return c.GetKind() == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 }
 
-// These functions return the sizes of a subtask's part in bytes. State in the log is not uploaded, so its changes count as the
-// checkpointed bytes.
+// These functions return the sizes of a subtask's part in bytes. State in the log is not uploaded, so the changes to such state
+// count as the checkpointed bytes.
 func checkpointedBytes(a *ack) uint64 { return cmp.Or(a.UploadedBytes, a.FlushedBytes) }
 func nothing(*ack) uint64             { return 0 }
 
@@ -46,7 +46,7 @@ func total(acks []*ack, of func(*ack) uint64) (sum uint64) {
 // nodes' clocks.
 func sinceTrigger(c *checkpoint, a *ack) uint64 { return uint64(max(a.AckedMs-c.TriggeredMs, 0)) }
 
-// progress returns the fields that Flink reports for both a checkpoint and a vertex in it.
+// progress returns the fields that Flink reports for both a checkpoint and a vertex within a checkpoint.
 func progress(c *checkpoint, acks []*ack, subtasks int) object {
 	latest, took := int64(unknown), int64(unknown)
 	for _, a := range acks {
@@ -110,7 +110,7 @@ func summaryOf[T any](all []T, number func(T) uint64) object {
 	return o
 }
 
-// overAll adds the statistics of all checkpoints to `summary`, including those that have left the history.
+// overAll adds the statistics of all checkpoints to `summary`, including checkpoints that have left the history.
 func overAll(summary object, s *holdfastv1.StatsSummary) object {
 	if s.GetCount() > 0 {
 		summary["min"], summary["max"], summary["avg"] = s.Min, s.Max, s.Sum/s.Count
@@ -203,8 +203,8 @@ func (a *API) checkpointDetails(r *http.Request, j *job) (any, error) {
 	return o, nil
 }
 
-// `parts` returns a subtask's checkpoint statistics, or their summaries, as formatted by `figure`. Flink nests both in the same
-// way, but uses a different field name for the snapshot times.
+// `parts` returns a subtask's checkpoint statistics, or the summaries of those statistics, as formatted by `figure`. Flink nests
+// both in the same way, but uses a different field name for the snapshot times.
 func parts(c *checkpoint, timesField string, figure func(func(*ack) uint64) any) object {
 	ms := func(us func(*holdfastv1.SubtaskCheckpointTimes) uint64) any {
 		return figure(func(a *ack) uint64 { return us(a.Times) / 1000 })

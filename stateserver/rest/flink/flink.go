@@ -123,7 +123,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mux.ServeHTTP(w, r)
 }
 
-// `unversioned` strips /v1 and a trailing slash from a path. Flink accepts paths with and without them.
+// `unversioned` strips /v1 and a trailing slash from a path. Flink accepts paths with or without these parts.
 func unversioned(path string) string {
 	if rest, ok := strings.CutPrefix(path, "/v1/"); ok {
 		path = rest

@@ -183,7 +183,7 @@ func pause(ctx context.Context) error {
 	}
 }
 
-// operation finds the operation named by the path parameter {trigger}. An operation belongs to the ID that its job had at the time
+// operation finds the operation named by the path parameter {trigger}. An operation belongs to the ID that the job had at the time
 // of the trigger.
 func (a *API) operation(r *http.Request) (*holdfastv1.GetOperationResponse, error) {
 	j, err := a.describe(r.Context(), r.PathValue("job"))

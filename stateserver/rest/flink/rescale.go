@@ -91,7 +91,7 @@ func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 }
 
 // nextStep returns a rescale that brings a job closer to the wanted parallelism, or nil if the job already has that parallelism.
-// Operators that release slots go first.
+// Operators that release slots are rescaled first.
 func (j *job) nextStep(to map[string]uint32) (step *holdfastv1.RescaleRequest) {
 	for _, o := range j.Spec.GetOperators() {
 		p, ok := to[o.Uid]
@@ -140,7 +140,8 @@ func (j *job) parallelisms() string {
 	return strings.Join(all, ", ")
 }
 
-// rescale performs one rescale, and returns the job once it has the new parallelism. On an error it returns the job unchanged.
+// rescale performs one rescale, and returns the job once the job has the new parallelism. On an error rescale returns the job
+// unchanged.
 func (a *API) rescale(ctx context.Context, j *job, step *holdfastv1.RescaleRequest) (*job, error) {
 	answer, err := a.jobs.Rescale(ctx, step)
 	if err != nil {

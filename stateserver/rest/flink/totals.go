@@ -14,7 +14,7 @@ type records struct {
 }
 
 // recordsOf adds up the totals of a vertex. The count of written records covers both the records that the vertex's sinks wrote and
-// those emitted to other vertices.
+// the records emitted to other vertices.
 func (j *job) recordsOf(v *vertex, totals []*holdfastv1.OperatorTotals) (n records) {
 	writes := map[string]bool{}
 	for _, o := range j.Spec.GetOperators() {

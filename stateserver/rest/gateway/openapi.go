@@ -1,5 +1,5 @@
 // Package gateway contains the code that `make proto` generates from the protos and ../routes.yaml: the handlers that turn HTTP
-// requests into calls, and their OpenAPI description.
+// requests into calls, and the OpenAPI description of those handlers.
 package gateway
 
 import _ "embed" // for OpenAPI

@@ -72,7 +72,7 @@ func (t trailer) appendTo(p []byte) []byte {
 	return append(p, endMagic...)
 }
 
-// trailerOf parses trailerSize bytes; ok reports whether they are a trailer.
+// trailerOf parses trailerSize bytes; ok reports whether those bytes form a trailer.
 func trailerOf(p []byte) (t trailer, ok bool) {
 	u64, u32 := binary.LittleEndian.Uint64, binary.LittleEndian.Uint32
 	t = trailer{u64(p), u64(p[8:]), u64(p[16:]), u64(p[24:]), u32(p[32:]), u32(p[36:])}

@@ -13,7 +13,7 @@ type File struct {
 }
 
 // Open reads the trailer, header and index of the file that a handle refers to. Errors name the file. The caller must close the
-// File after it has finished with all the File's iterators.
+// File after finishing with all the File's iterators.
 func Open(ctx context.Context, s storage.Storage, h storage.Handle) (*File, error) {
 	at, err := storage.OpenAt(ctx, s, h)
 	if err != nil {

@@ -120,7 +120,7 @@ func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 	return nil
 }
 
-// flush writes the block. It keeps the state and last key group in `open`, where `check` reads them.
+// flush writes the block. It keeps the state and last key group in `open`, where `check` reads both values.
 func (c *Writer) flush() {
 	if c.open.entries == 0 {
 		return
@@ -143,8 +143,8 @@ func (c *Writer) write(p []byte) {
 	}
 }
 
-// Close writes the last block, the header, the index and the trailer; without them the file is invalid. It does not close the underlying
-// writer.
+// Close writes the last block, the header, the index and the trailer. Without these parts the file is invalid. Close does not close
+// the underlying writer.
 func (c *Writer) Close() error {
 	c.flush()
 	header, err := proto.MarshalOptions{Deterministic: true}.Marshal(c.header)

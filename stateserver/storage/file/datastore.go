@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Staged files have a suffix of their own, so that a pattern such as **/*.parquet does not match them.
+// Staged files have a suffix of their own, so that a pattern such as **/*.parquet does not match a staged file.
 const (
 	stagingDir    = storage.PrivateDir + "/staging"
 	stagingSuffix = ".inprogress"

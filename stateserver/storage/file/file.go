@@ -43,8 +43,8 @@ func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Sto
 func (s Scheme) open(root, dir storage.Location) (*files, error) {
 	rel, _ := dir.Below(root)
 	if root.Path == "" {
-		// The root is the top of the file system, so no link can escape it. Resolve the links here, because os.Root would refuse
-		// absolute ones.
+		// The root is the top of the file system, so no link can escape the root. Resolve the links here, because os.Root would
+		// refuse absolute ones.
 		rel = strings.TrimPrefix(resolve(dir.Path), "/")
 	}
 	handle, err := os.OpenRoot(root.Path + "/")

@@ -11,8 +11,8 @@ var errLinkLeaves = fmt.Errorf("%w: a symbolic link leads out of the allowed roo
 
 // withoutLinks resolves the symbolic links in the existing part of `name`, and returns the result relative to the root. It refuses
 // a link that leaves the root or leads into a hidden directory. Directories that begin with two dots are allowed, because
-// Kubernetes links the files of a volume through them. os.Root cannot do this job: it refuses every absolute link, and follows
-// relative links into hidden directories.
+// Kubernetes links the files of a volume through such directories. os.Root cannot do this job: it refuses every absolute link, and
+// follows relative links into hidden directories.
 func withoutLinks(realRoot, name string) (string, error) {
 	target, err := filepath.EvalSymlinks(filepath.Join(realRoot, name))
 	if err != nil && name != "." { // an unresolvable name is kept; opening it later reports the error

@@ -16,7 +16,8 @@ import (
 
 // A `mount` is a storage that notices when its root path starts to refer to another directory. That happens if a file system is
 // mounted over the path, or a file server is replaced. An open handle would still refer to the old directory, so files would be
-// written where nobody finds them. Each call therefore compares the handle with the path, and reopens the root if they differ.
+// written where nobody finds them. Each call therefore compares the handle with the path, and reopens the root if the two refer to
+// different directories.
 type mount struct {
 	scheme    Scheme
 	root, dir storage.Location
@@ -54,12 +55,12 @@ func (m *mount) now() (*files, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The old handle is closed when the last file that is being written through it is closed.
+	// The old handle is closed when the last file that is being written through that handle is closed.
 	m.files, m.is = f, is
 	return f, nil
 }
 
-// isMounted reports whether a directory is on a different file system from its parent.
+// isMounted reports whether a directory is on a different file system than its parent directory.
 func isMounted(path string, is fs.FileInfo) bool {
 	above, err := os.Stat(path + "..")
 	if err != nil {

@@ -100,8 +100,8 @@ func (f *files) List(ctx context.Context, dir string) iter.Seq2[storage.FileInfo
 	}
 }
 
-// walk visits the regular files below dir until the callback returns false. It skips files that vanish meanwhile. It also skips
-// symbolic links and hidden files such as .nfs0001, which Holdfast did not create.
+// walk visits the regular files below dir until the callback returns false. It skips files that vanish during the walk. It also
+// skips symbolic links and hidden files such as .nfs0001, which Holdfast did not create.
 func (f *files) walk(ctx context.Context, op, dir string, visit func(info storage.FileInfo, temporary bool) (bool, error)) error {
 	if err := f.checkSub(op, dir); err != nil {
 		return err
@@ -192,7 +192,8 @@ func (f *files) DeleteAll(ctx context.Context, dir string) error {
 	return f.wrap("delete", dir, unlessGone(f.syncDir(path.Dir(at))))
 }
 
-// removeAll removes a directory, even while a writer that does not yet know it has been replaced is adding files.
+// removeAll removes a directory, even while an outdated writer is adding files. Such a writer has been replaced, but does not know
+// that yet.
 func (f *files) removeAll(dir string) (err error) {
 	if f.isLink(dir) {
 		return nil
@@ -206,7 +207,7 @@ func (f *files) removeAll(dir string) (err error) {
 }
 
 // removeTree removes a directory with its files, and reports whether the directory remains. It keeps symbolic links, hidden files
-// and their parent directories. It also keeps the root, which belongs to the administrator.
+// and the directories that contain either. It also keeps the root, which belongs to the administrator.
 func (f *files) removeTree(dir string) (stays bool, err error) {
 	entries, err := fs.ReadDir(f.root.FS(), dir)
 	if err != nil {

@@ -39,7 +39,7 @@ func (f *files) Create(ctx context.Context, name string) (storage.Writer, error)
 	return &writer{ctx: ctx, f: f, name: name, temp: temp, dest: dest, file: file}, nil
 }
 
-// createIn creates a temporary file in dir. It creates dir if that is missing, even if it was deleted meanwhile.
+// createIn creates a temporary file in dir. It creates dir if dir is missing, even if dir existed at an earlier call.
 func (f *files) createIn(dir, temp string) (*os.File, error) {
 	const mode = 0o640
 	if f.isDurable(dir) {
@@ -54,8 +54,8 @@ func (f *files) createIn(dir, temp string) (*os.File, error) {
 	return f.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 }
 
-// makeDir creates dir and syncs it and its parents up to the root, because a directory that another process has just created may
-// not be durable yet.
+// makeDir creates dir, and then syncs dir and its parents up to the root. The parents are synced because a directory that another
+// process has just created may not be durable yet.
 func (f *files) makeDir(dir string) error {
 	if err := f.makeMissing(dir); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 
 const (
 	// nameNodeTimeout and dataNodeTimeout are the timeouts of each read and write. The HDFS client takes no contexts, so a silent
-	// peer would block it forever.
+	// peer would block the client forever.
 	nameNodeTimeout = 30 * time.Second
 	dataNodeTimeout = 60 * time.Second
 
@@ -28,8 +28,8 @@ func dial(connect, timeout time.Duration) func(ctx context.Context, network, add
 	}
 }
 
-// `conn` is a connection that sets a deadline on each read and write, and closes itself after an error. If it stayed open, the HDFS
-// client would reuse it, and mistake a late response for the response to the next call.
+// `conn` is a connection that sets a deadline on each read and write, and closes itself after an error. Otherwise the HDFS client
+// would reuse the connection, and mistake a late response for the response to the next call.
 type conn struct {
 	net.Conn
 	timeout time.Duration

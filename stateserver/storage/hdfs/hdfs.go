@@ -1,4 +1,4 @@
-// Package hdfs stores checkpoints in HDFS, using its native protocol.
+// Package hdfs stores checkpoints in HDFS, using the native HDFS protocol.
 package hdfs
 
 import (
@@ -24,8 +24,8 @@ const (
 	dirMode, fileMode = 0o750, 0o644
 )
 
-// Scheme is hdfs://. A host without a port may be a name service from HADOOP_CONF_DIR, which stands for its name nodes; otherwise the port is
-// 8020. It is safe for concurrent use.
+// Scheme is hdfs://. A host without a port may be a name service from HADOOP_CONF_DIR. Such a name stands for the service's name
+// nodes. For any other host without a port, the port is 8020. A Scheme is safe for concurrent use.
 type Scheme struct {
 	// User is sent to the name node. It defaults to HADOOP_USER_NAME, and then to the user of the process.
 	User string
@@ -120,8 +120,8 @@ type tree struct {
 	blockSize   int64 // of files, in bytes
 }
 
-// prepare fills the client's caches before the client is shared, because the client does not lock its caches. It refuses a cluster
-// that requires protected data transfer, because the cache for that mode cannot be filled here.
+// prepare fills the client's caches before the client is shared, because the client does not lock its caches. prepare refuses a
+// cluster that requires protected data transfer, because the cache for that mode cannot be filled here.
 func (t *tree) prepare(options hdfs.ClientOptions, conf hadoopconf.HadoopConf) error {
 	defaults, err := t.client.ServerDefaults()
 	if err != nil {

@@ -166,8 +166,8 @@ func (t *tree) DeleteAll(ctx context.Context, dir string) error {
 	return t.wrap("delete", dir, err)
 }
 
-// removeTree removes a directory with its files, and reports whether the directory remains. It keeps hidden files and their parent
-// directories. It also keeps the root of the file system.
+// removeTree removes a directory with its files, and reports whether the directory remains. It keeps hidden files and the
+// directories that contain hidden files. It also keeps the root of the file system.
 func (t *tree) removeTree(dir string) (stays bool, err error) {
 	entries, err := t.client.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -56,8 +56,8 @@ func checkOperator(m *holdfastv1.CheckpointMetadata, o *holdfastv1.OperatorSnaps
 		return fmt.Errorf("its max parallelism is %d, not between 1 and %d", groups, maxKeyGroups)
 	}
 	if parallelism == 0 || parallelism > maxKeyGroups {
-		// The parallelism may exceed the number of key groups, which for a co-partitioned operator are the partitions of its
-		// source.
+		// The parallelism may exceed the number of key groups, because the key groups of a co-partitioned operator are the
+		// partitions of its source.
 		return fmt.Errorf("its parallelism is %d, not between 1 and %d", parallelism, maxKeyGroups)
 	}
 	subtasks := slices.SortedFunc(slices.Values(o.GetSubtasks()), func(a, b *holdfastv1.SubtaskSnapshot) int {
@@ -106,7 +106,7 @@ func checkSubtask(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SubtaskSnapsho
 	return nil
 }
 
-// filesOf returns all files of a subtask, with its operator state last.
+// filesOf returns all files of a subtask, with the operator state's file last.
 func filesOf(s *holdfastv1.SubtaskSnapshot) (files []*holdfastv1.SnapshotFile) {
 	for _, snapshot := range s.GetSnapshots() {
 		files = append(files, snapshot.GetFiles()...)
@@ -119,7 +119,7 @@ func filesOf(s *holdfastv1.SubtaskSnapshot) (files []*holdfastv1.SnapshotFile) {
 }
 
 // checkPlace verifies that a file is in the directory that the layout prescribes. This ensures that the file is deleted only
-// together with the snapshot that owns it.
+// together with the snapshot that owns the file.
 func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) error {
 	if m.GetKind() == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {
 		switch {

@@ -1,5 +1,5 @@
-// Package metadata implements the manifest _metadata, which identifies a checkpoint or savepoint and lists all its files.
-// ../DESIGN.md specifies the format.
+// Package metadata implements the manifest _metadata, which identifies a checkpoint or savepoint and lists all of that snapshot's
+// files. ../DESIGN.md specifies the format.
 package metadata
 
 import (

@@ -18,8 +18,8 @@ const (
 
 	// formatVersion is the newest version of the manifest format, which covers both the framing and the meaning of the fields. A
 	// manifest is written with the lowest version that can express its content. Version 2 is needed if a state has migrations,
-	// which prefix its values with versions, or if records were in flight. Version 3 is needed if lists or maps are stored by
-	// entry. Version 4 is needed if a sink is gathered or has packs.
+	// which prefix each of the state's values with a version, or if records were in flight. Version 3 is needed if lists or maps
+	// are stored by entry. Version 4 is needed if a sink is gathered or has packs.
 	formatVersion = 4
 
 	frameSize = len(magic) + 4 + 8 // before the payload

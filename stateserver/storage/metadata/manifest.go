@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Write atomically writes the manifest of a checkpoint or savepoint into the directory `dir` of s. Call it last: every file that
+// Write atomically writes the manifest of a checkpoint or savepoint into the directory `dir` of s. Call Write last: every file that
 // the manifest lists must already be committed. For a checkpoint, s is the job's directory and `dir` is chk-N. For a savepoint,
 // `dir` may be "".
 func Write(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata) (storage.FileHandle, error) {

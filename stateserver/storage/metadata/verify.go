@@ -31,7 +31,7 @@ const (
 type Problem struct {
 	Path  string // relative, as in the manifest
 	Fault Fault
-	// OperatorUID and Subtask identify the owner; they are "" and 0 for a foreign file.
+	// OperatorUID and Subtask identify the file's owner. The two fields are "" and 0 for a foreign file.
 	OperatorUID string
 	Subtask     uint32
 	Detail      string

@@ -65,7 +65,7 @@ func metadataProxy(r *http.Request) (*url.URL, error) {
 }
 
 // `keys` implements credentials.Provider. Once a source has supplied credentials, only that source is used. If a renewal fails, the
-// old credentials are used until they expire. Role credentials are renewed long before they expire, so one lost response does not
+// old credentials are used until they expire. Role credentials are renewed long before their expiry, so one lost response does not
 // fail requests.
 type keys struct {
 	sources []source

@@ -116,7 +116,7 @@ func (b *bucket) fill(remedy string, r minio.ErrorResponse) string {
 	return strings.NewReplacer("{bucket}", b.name, "{url}", b.url, "{region}", region).Replace(remedy)
 }
 
-// kindOfStatus classifies an error from a non-Amazon server by its HTTP status. Only some refusals are transient.
+// kindOfStatus classifies an error from a non-Amazon server by the error's HTTP status. Only some refusals are transient.
 func kindOfStatus(status int) error {
 	switch status {
 	case http.StatusForbidden, http.StatusUnauthorized:
@@ -139,7 +139,7 @@ func kindOfStatus(status int) error {
 // statusClientClosed is nginx's status for a broken connection.
 const statusClientClosed = 499
 
-// wantsMD5 reports whether a bucket accepts only requests with a hash of their body.
+// wantsMD5 reports whether a bucket accepts only requests that carry a hash of the request body.
 func wantsMD5(err error) bool {
 	var r minio.ErrorResponse
 	return errors.As(err, &r) && (r.Code == "MissingContentMD5" || r.Code == "InvalidRequest" && strings.Contains(r.Message, "Content-MD5"))

@@ -12,9 +12,9 @@ import (
 // maxRedirectBody limits how much of a redirect's body is read. The body is an error message of a few lines.
 const maxRedirectBody = 64 << 10
 
-// `redirects` is a transport that avoids a race when an upload is redirected. The HTTP client closes the request body as soon as it
-// sees a redirect, while the connection may still be reading that body. The S3 client's bodies sign data as it is read, and are not
-// safe for such concurrent use. The transport therefore withholds the redirect until the connection has released the body.
+// `redirects` is a transport that avoids a race when an upload is redirected. The HTTP client closes the request body as soon as a
+// redirect arrives, while the connection may still be reading that body. The S3 client's bodies sign the data during reading, and
+// are not safe for such concurrent use. The transport therefore withholds the redirect until the connection has released the body.
 type redirects struct {
 	base http.RoundTripper
 }
@@ -32,7 +32,7 @@ func (t redirects) RoundTrip(req *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	contents, err := io.ReadAll(io.LimitReader(resp.Body, maxRedirectBody))
-	_ = resp.Body.Close() // this closes the connection, unless it has already sent everything
+	_ = resp.Body.Close() // this closes the connection, unless the whole request was already sent
 	if err != nil {
 		return nil, fmt.Errorf("read a redirect: %w", err)
 	}

@@ -24,8 +24,8 @@ import (
 type Config struct {
 	// Endpoint is host:port or a URL. TLS is used unless the scheme is http://.
 	Endpoint string
-	// PathStyle puts the bucket name into the URL path, and HostStyle puts it into the host name. If neither is set, the host name
-	// is used for the servers of Amazon, Google and Alibaba.
+	// PathStyle puts the bucket name into the URL path, and HostStyle puts the bucket name into the host name. If neither is set,
+	// the host name is used for the servers of Amazon, Google and Alibaba.
 	PathStyle, HostStyle bool
 	// Region defaults to AWS_REGION or AWS_DEFAULT_REGION, and then to the region that the bucket reports.
 	Region string
@@ -45,11 +45,11 @@ type Config struct {
 const (
 	defaultEndpoint = "s3.amazonaws.com"
 
-	// `tries` is the maximum number of times that one request is sent. After that, callers retry the whole file if they can.
+	// `tries` is the maximum number of times that one request is sent. After that, callers retry the whole file if possible.
 	tries = 5
 )
 
-// NewScheme returns the scheme s3://. All its storages share their connections.
+// NewScheme returns the scheme s3://. All storages of the scheme share connections.
 func NewScheme(c Config) (*Scheme, error) {
 	host, secure, err := endpoint(c.Endpoint)
 	if err != nil {
@@ -154,7 +154,7 @@ func (b *bucket) URL() string { return b.url }
 
 func (b *bucket) Close() error { return nil }
 
-// `key` returns the object key for a name. For a directory, the key is the prefix without its trailing slash.
+// `key` returns the object key for a name. For a directory, the key is the prefix without the trailing slash.
 func (b *bucket) key(name string) string {
 	switch {
 	case b.prefix == "":

@@ -21,8 +21,8 @@ const (
 	// singlePut is the largest file that is sent in one request. Larger ones use multipart uploads.
 	singlePut = 10 << 20
 
-	// smallFile is the threshold for pooled buffers: once a file exceeds this size, its bytes move into a buffer from the `buffers`
-	// pool.
+	// smallFile is the threshold for pooled buffers: once a file exceeds this size, the file's bytes move into a buffer from the
+	// `buffers` pool.
 	smallFile = 1 << 20
 
 	// partSize is the size of a part. With the 10,000 parts that S3 allows, the largest file is 156 GiB.
@@ -38,7 +38,7 @@ var buffers = sync.Pool{New: func() any { return new([singlePut]byte) }}
 // errGivenUp is the error with which an upload is aborted.
 var errGivenUp = errors.New("the upload was aborted")
 
-// `writer` buffers the first bytes of a file. Once the file exceeds singlePut, the writer streams it as a multipart upload.
+// `writer` buffers the first bytes of a file. Once the file exceeds singlePut, the writer streams the file as a multipart upload.
 type writer struct {
 	ctx  context.Context
 	b    *bucket
@@ -165,7 +165,7 @@ func (w *writer) putFirst() error {
 	return err
 }
 
-// Abort ends the upload; the client aborts its parts.
+// Abort ends the upload; the client aborts the upload's parts.
 func (w *writer) Abort() error {
 	if w.done {
 		return nil

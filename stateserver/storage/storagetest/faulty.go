@@ -36,8 +36,8 @@ type Fault struct {
 	Op    Op                     // the operation that fails; OpAny means all
 	After int                    // how many such operations succeed first
 	Times int                    // how many then fail; 0 means all until the fault is lifted
-	Err   error                  // the error that they return; if nil, they are only delayed
-	Delay time.Duration          // how long each waits before it fails or works
+	Err   error                  // the error that the matching operations return; if nil, they are only delayed
+	Delay time.Duration          // how long each matching operation waits before it fails or succeeds
 	Match func(name string) bool // selects the files; nil means all
 }
 
@@ -78,7 +78,7 @@ func New(s storage.Storage) *Faulty {
 // Unwrap returns the wrapped storage.
 func (f *Faulty) Unwrap() storage.Storage { return f.Storage }
 
-// Inject starts a fault, and returns a function that lifts it.
+// Inject starts a fault, and returns a function that ends the fault.
 func (f *Faulty) Inject(fault Fault) (lift func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,8 +99,8 @@ func (f *Faulty) Calls(op Op) int {
 	return f.calls[op]
 }
 
-// `meet` counts an operation and applies any matching faults. It waits for their delay, and returns an error if the operation must
-// fail.
+// `meet` counts an operation and applies any matching faults. It waits for the delay of those faults, and returns an error if the
+// operation must fail.
 func (f *Faulty) meet(ctx context.Context, op Op, name string) error {
 	delay, err := f.judge(op, name)
 	if delay > 0 {

@@ -19,7 +19,7 @@ import (
 
 // Config describes a storage to the suite.
 type Config struct {
-	// Open returns a storage on an empty directory that only this test uses. The suite closes it.
+	// Open returns a storage on an empty directory that only this test uses. The suite closes the storage.
 	Open func(t *testing.T) storage.Storage
 	// Reopen returns the same directory as another process would see it.
 	Reopen func(t *testing.T, s storage.Storage) storage.Storage

@@ -55,7 +55,7 @@ func write(contents []byte) func(io.Writer) error {
 	}
 }
 
-// `resumed` checks that a broken read continues at its offset.
+// `resumed` checks that a broken read continues at the offset where it broke.
 func resumed(t *testing.T, s storage.Storage) {
 	contents := Contents(5, 500_000)
 	h := Write(t, s, "resumed", contents)

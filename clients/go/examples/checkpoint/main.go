@@ -1,5 +1,5 @@
-// CheckpointExample counts the records of a topic in keyed state, and prints each record with its number. It is the example that
-// Flink users know. Kill it and start it again to see the count survive.
+// CheckpointExample counts the records of a topic in keyed state, and prints each record with its number. This is the example that
+// Flink users know. Kill the program and start it again to see the count survive.
 package main
 
 import (

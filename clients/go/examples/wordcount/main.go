@@ -1,4 +1,4 @@
-// Wordcount counts the words in text files. Each word is sent to the subtask that counts it, whichever file the word came from:
+// Wordcount counts the words in text files. All occurrences of a word are sent to the same subtask, whichever file they came from:
 //
 //	HOLDFAST_PARALLELISM=4 go run ./clients/go/examples/wordcount README.md docs/*.md
 package main

@@ -15,7 +15,7 @@ import (
 
 const (
 	// decodedBytes is the total size of decoded rows at which a batch ends early. The limit is needed because rows can be far
-	// larger than their messages. If memory is short, the limit shrinks, but not below leastDecodedBytes.
+	// larger than the messages that they are decoded from. If memory is short, the limit shrinks, but not below leastDecodedBytes.
 	decodedBytes, leastDecodedBytes = 4 << 20, 64 << 10
 	// `copies` is the approximate number of copies that a node makes of a batch. The reader multiplies a batch's size by this
 	// factor when it reserves memory.
@@ -92,7 +92,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 	return r.polledErr
 }
 
-// shrink releases the memory reserved for large messages, once all of them have been decoded.
+// shrink releases the memory reserved for large messages, once all such messages have been decoded.
 func (r *reader) shrink() {
 	if r.large && r.memory != nil {
 		r.polled, r.large = source.Batch{}, false

@@ -38,7 +38,8 @@ type Option func(*rowSource)
 func WithHTTPClient(c *http.Client) Option { return func(s *rowSource) { s.env.HTTP = c } }
 
 // WithSecrets sets the function that replaces the references to secrets in properties. That function is called for each request to
-// the registry. By default, ${env:NAME} refers to one of the program's environment variables and ${file:PATH} to one of its files.
+// the registry. By default, ${env:NAME} refers to one of the program's environment variables and ${file:PATH} to a file on the
+// program's machine.
 func WithSecrets(resolve func(properties map[string]string) (map[string]string, error)) Option {
 	return func(s *rowSource) { s.env.Resolve = resolve }
 }

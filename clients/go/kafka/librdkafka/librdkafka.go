@@ -99,7 +99,7 @@ func producerConfig(properties map[string]string) kafka.ConfigMap {
 	return config
 }
 
-// brokerError converts the error of an event to its equivalent in package kerr, if a broker has sent it.
+// brokerError converts an event's error to the equivalent error in package kerr, if the error came from a broker.
 func brokerError(e kafka.Error) error {
 	code := e.Code()
 	switch {

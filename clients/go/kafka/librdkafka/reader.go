@@ -132,7 +132,7 @@ func (r *reader) handle(b *source.Batch, event kafka.Event) error {
 	case kafka.OAuthBearerTokenRefresh:
 		refresh(r.consumer, r.options)
 	case kafka.Error:
-		if e.Code() != kafka.ErrGroupAuthorizationFailed { // the group is unused, so its permissions do not matter
+		if e.Code() != kafka.ErrGroupAuthorizationFailed { // the group is unused, so access to it does not matter
 			return brokerError(e)
 		}
 	}

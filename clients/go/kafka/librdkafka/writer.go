@@ -22,7 +22,7 @@ const (
 	queueRetry = 5 * time.Millisecond
 )
 
-// writer writes the records of one attempt. The attempt's goroutine queues batches, the `send` method passes their records to
+// writer writes the records of one attempt. The attempt's goroutine queues batches, the `send` method passes the queued records to
 // librdkafka, and the `reports` method counts the records that the broker has confirmed.
 type writer struct {
 	*engine.Generations // of records
@@ -222,7 +222,8 @@ func topicOf(m *kafka.Message) string {
 	return *m.TopicPartition.Topic
 }
 
-// Close implements sink.Writer. It drops unwritten records. An attempt that ends normally has already waited for them.
+// Close implements sink.Writer. It drops unwritten records. An attempt that ends normally has already waited until all records were
+// written.
 func (w *writer) Close() error {
 	if !w.End() {
 		return engine.ErrClosed

@@ -15,8 +15,8 @@ import (
 
 // Run checks that a bounded source produces the values in `want`, in any order. A few dozen records are enough.
 //
-// It reads the source with 1, 2 and 3 subtasks. After each poll it takes a checkpoint, and reads the rest from there with another number
-// of subtasks. Then it reads the source once more, with a restart after each record.
+// Run reads the source with 1, 2 and 3 subtasks. After each poll it takes a checkpoint, and reads the rest from there with another
+// number of subtasks. Then it reads the source once more, with a restart after each record.
 func Run(t *testing.T, src source.Source, want []string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

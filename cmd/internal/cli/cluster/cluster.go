@@ -111,7 +111,7 @@ func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
 	if err != nil {
 		return err
 	}
-	// Do this before the nodes serve, so that `cluster stop` and `cluster status` can find them.
+	// Do this before the nodes serve, so that `cluster stop` and `cluster status` can find the nodes.
 	notCurrent := a.MakeCurrent(c)
 	if err := a.waitServing(ctx, c, added); err != nil {
 		return err

@@ -122,7 +122,7 @@ type memberView struct {
 	asked string
 	// `elsewhere` is set if the node answers at the `asked` address but not at ClientAddress.
 	elsewhere bool
-	// cutOff is the reason why this node could not forward a request to its leader.
+	// cutOff is the reason why this node could not forward a request to the leader.
 	cutOff string
 }
 
@@ -159,8 +159,8 @@ func localStatus(ctx context.Context, c *nodes.Cluster, client *grpctls.Client) 
 	return lookAt(ctx, members, client)
 }
 
-// statusByAddress gets the member list from the configured addresses, and then asks each member for its own view. It works without
-// a leader.
+// statusByAddress gets the member list from the configured addresses, and then asks each member for its own view. statusByAddress
+// works even without a leader.
 func (a *Commands) statusByAddress(ctx context.Context, c *connect.Cluster) (core.Screen, error) {
 	var answer *holdfastv1.ClusterServiceDescribeResponse
 	err := c.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {

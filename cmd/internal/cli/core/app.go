@@ -64,7 +64,7 @@ func (a *App) Execute(root *cobra.Command, args []string) (code exit.Code) {
 	return a.Fail(err)
 }
 
-// Fail prints an error as one line and returns its exit code.
+// Fail prints an error as one line and returns the exit code for that error.
 func (a *App) Fail(err error) exit.Code {
 	code := exit.CodeOf(err)
 	if !a.Started {
@@ -258,7 +258,7 @@ func usage(cmd *cobra.Command, names []string) error {
 // fieldIndent is the column at which field values begin.
 const fieldIndent = 13
 
-// WriteField prints a name and its value, which is wrapped on a terminal.
+// WriteField prints a name and a value. On a terminal, the value is wrapped.
 func (a *App) WriteField(w io.Writer, name, format string, args ...any) {
 	columns, _ := render.Size(a.Stdout)
 	fmt.Fprintf(w, "%-*s%s\n", fieldIndent, name, render.Wrap(fmt.Sprintf(format, args...), columns, fieldIndent))

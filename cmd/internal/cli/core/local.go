@@ -19,7 +19,7 @@ func DirFlag(cmd *cobra.Command, dir *string) {
 	cmd.Flags().StringVar(dir, "dir", "", "directory of the local cluster (default: the current one, which `cluster start` chose)")
 }
 
-// OpenLocal opens the local cluster in dir, or else the current one, and directs later calls to its nodes.
+// OpenLocal opens the local cluster in dir, or else the current one, and directs later calls to that cluster's nodes.
 func (a *App) OpenLocal(dir string) (*nodes.Cluster, error) {
 	if dir == "" {
 		l, err := contexts.LoadLocal()
@@ -63,8 +63,8 @@ func StartDir() (string, error) {
 	return filepath.Join(dir, "local"), nil
 }
 
-// MakeCurrent makes a local cluster the default for commands and programs. If a context is current, MakeCurrent deselects it,
-// because the user's latest choice wins.
+// MakeCurrent makes a local cluster the default for commands and programs. If a context is current, MakeCurrent deselects that
+// context, because the user's latest choice wins.
 func (a *App) MakeCurrent(c *nodes.Cluster) error {
 	if err := localOf(c).Save(); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (a *App) LeaveCurrent(c *nodes.Cluster) error {
 	}
 	f, err := LoadContexts()
 	if err != nil || f.Current != "" || f.Use(before) != nil {
-		return err // the user has since chosen another context, or removed it
+		return err // the user has since chosen another context, or has removed the earlier one
 	}
 	if err := f.Save(); err != nil {
 		return err
@@ -184,7 +184,7 @@ func rootURL(flag, given string) (string, error) {
 	return "file://" + path, nil
 }
 
-// LocalCluster returns the current local cluster if it is the command's target, regardless of how the target was specified.
+// LocalCluster returns the current local cluster if the command targets that cluster, regardless of how the target was specified.
 func (t Target) LocalCluster() *contexts.Local {
 	if t.Local != nil {
 		return t.Local

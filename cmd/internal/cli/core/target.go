@@ -35,7 +35,7 @@ before. ` + "`holdfast context show`" + ` shows which cluster is used, and why.
 A program that you start yourself, without ` + "`holdfast run`" + `, uses HOLDFAST_ADDRESS, the
 local cluster or 127.0.0.1:7070. It never follows a context.`
 
-// Target is the cluster that a command uses, and the setting that chose it.
+// Target holds the cluster that a command uses, and the setting that selected the cluster.
 type Target struct {
 	Addresses []string
 	// Origin says where the addresses came from. It is used in error messages.

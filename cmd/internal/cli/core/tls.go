@@ -49,7 +49,7 @@ func (f *TLSFlags) forTarget(t Target) grpctls.Settings {
 	return f.Settings(t.TLS)
 }
 
-// Settings returns the TLS settings from the flags, else from the context if it has any, else from the environment.
+// Settings returns the TLS settings from the first source that has any: the flags, the context `c`, or the environment.
 func (f *TLSFlags) Settings(c contexts.Context) grpctls.Settings {
 	return f.over(grpctls.FromEnvironment(os.Getenv), c, " of the context")
 }
@@ -94,8 +94,8 @@ func TLSEnvironment(s grpctls.Settings) []string {
 	return s.Environment()
 }
 
-// ProgramTLS returns the TLS variables with which a program reaches the target. For a local cluster they override inherited
-// variables, which belong to another cluster.
+// ProgramTLS returns the TLS variables with which a program reaches the target. For a local cluster the result overrides any
+// inherited TLS variables, because those belong to another cluster.
 func (f *TLSFlags) ProgramTLS(t Target) []string {
 	s := f.forTarget(t)
 	if t.Local != nil {

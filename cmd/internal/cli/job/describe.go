@@ -149,7 +149,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	return a.writeExceptions(w, v, failed)
 }
 
-// writeSinkProblem shows the first problem of a sink, since the job stays RUNNING while its output waits.
+// writeSinkProblem shows the first problem of a sink, since the job stays RUNNING while output is waiting to be published.
 func (a *Commands) writeSinkProblem(w io.Writer, sinks []view.Sink) {
 	if i := slices.IndexFunc(sinks, func(s view.Sink) bool { return s.Problem != nil }); i >= 0 {
 		a.WriteField(w, "problem", "sink %s: %s", sinks[i].Name(), view.Printable(sinks[i].Problem.Line()))

@@ -96,7 +96,8 @@ type descriptionView struct {
 	WaitsFor string `json:"waits_for,omitempty"`
 	// Sinks lists the exactly-once sinks.
 	Sinks []view.Sink `json:"sinks,omitempty"`
-	// Flow has an entry for each chain, named by its first operator. SlowestOperator is the chain that others wait for.
+	// Flow has an entry for each chain, named after the chain's first operator. SlowestOperator names the chain that the other
+	// chains wait for.
 	Flow            []flowView `json:"flow,omitempty"`
 	SlowestOperator string     `json:"slowest_operator,omitempty"`
 	// Functions are sorted by their time, slowest first.

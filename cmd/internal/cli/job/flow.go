@@ -36,7 +36,7 @@ type subtaskFlowView struct {
 	HotKeys       []hotKeyView `json:"hot_keys,omitempty"`
 	// WatermarkMs is the watermark, or the maximum int64 once event time has ended. It is absent while the watermark is unknown.
 	WatermarkMs *int64 `json:"watermark_ms,omitempty"`
-	// DataTimeMs is the event time derived from the records alone. It is set only if it is below the watermark.
+	// DataTimeMs is the event time derived from the records alone. It is set only if that time is below the watermark.
 	DataTimeMs *int64 `json:"data_time_ms,omitempty"`
 	// HeldBackBy names the input that holds the watermark back: a split, as "topic-partition", or another subtask, as "operator
 	// (index)".

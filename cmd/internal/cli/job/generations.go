@@ -157,7 +157,7 @@ func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.Rollba
 	return nil
 }
 
-// hasWorked reports whether a generation ran the job until the user or a new version ended it.
+// hasWorked reports whether a generation ran the job until the user or a new version replaced that generation.
 func hasWorked(g *holdfastv1.Generation) bool {
 	reason := g.GetReason().GetReason()
 	return g.GetStatus() == holdfastv1.GenerationStatus_GENERATION_STATUS_REPLACED &&

@@ -80,7 +80,7 @@ the name of a function in Java or TypeScript. The command needs the role read-st
 	return cmd
 }
 
-// writeSample prints a record on lines of its own, because a table would truncate the value.
+// writeSample prints a record on separate lines, because a table would truncate the value.
 func (a *Commands) writeSample(w io.Writer, kind string, s sampleView) {
 	about := fmt.Sprintf("%s, subtask %d", render.Time(s.TimeMs), s.Subtask)
 	if s.TimestampMs != nil {

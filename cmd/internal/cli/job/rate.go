@@ -8,7 +8,7 @@ import (
 // rateWindow is the period over which a rate is measured. For most jobs it spans several checkpoints.
 const rateWindow = 10 * time.Second
 
-// rateMeter estimates how many records a job reads per second, from the positions of its checkpoints.
+// rateMeter estimates how many records a job reads per second, from the positions in the job's checkpoints.
 type rateMeter struct {
 	samples []rateSample
 	now     func() time.Time

@@ -58,8 +58,8 @@ on the state backend. --dispose PATH deletes its files.`,
 	return cmd
 }
 
-// savepointDirectory returns the directory for a savepoint. If `given` is empty, it returns "", which selects the job's default. A
-// job on a local cluster that has no default gets the cluster's savepoint directory.
+// savepointDirectory returns the directory for a savepoint. If `given` is empty, the result is "", which selects the job's default
+// directory. If the job has no default and runs on a local cluster, the result is the cluster's savepoint directory.
 func savepointDirectory(ctx context.Context, c *connect.Cluster, t core.Target, job, given string) (string, error) {
 	l := t.LocalCluster()
 	if given != "" || l == nil {
@@ -116,8 +116,8 @@ func (a *Commands) takeSavepoint(ctx context.Context, job, dir string) error {
 	})
 }
 
-// noteUnpublished reports unpublished output. The savepoint contains that output too, and the nodes keep publishing it after the
-// job has ended.
+// noteUnpublished reports unpublished output. The savepoint contains that output too, and the nodes keep publishing the output
+// after the job has ended.
 func (a *Commands) noteUnpublished(ctx context.Context, v *savepointView) {
 	why := ""
 	err := a.WithCluster("asking for the job", func(c *connect.Cluster) error {

@@ -58,8 +58,8 @@ func (a *Commands) clusterLogs(ctx context.Context, job string, f logsFlags) err
 	})
 }
 
-// printNew prints the lines that are not in the list `known`. Timestamps cannot identify new lines, because processes send them with
-// different delays.
+// printNew prints the lines that are not in the list `known`. Timestamps cannot identify new lines, because the lines of different
+// processes arrive with different delays.
 func printNew(w io.Writer, known, lines []*holdfastv1.LogLine) {
 	seen := map[string]int{}
 	for _, l := range known {

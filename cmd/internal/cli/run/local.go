@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	// localRoot is the directory that holds private nodes. Its name begins with a dot, so that jobs cannot access the files in it.
+	// localRoot is the directory that holds private nodes. Its name begins with a dot, so that jobs cannot access the files inside.
 	localRoot = ".holdfast"
 	// startLimit is how long to wait for a private node to start serving.
 	startLimit = time.Minute
@@ -127,7 +127,7 @@ func lockLocal(dir string) (*os.File, error) {
 	return lock, err
 }
 
-// startLocal starts the private node, and directs later calls to it.
+// startLocal starts the private node, and directs later calls to that node.
 func (a *Commands) startLocal(ctx context.Context, binary, dir string, f runFlags) (*nodes.Cluster, error) {
 	c, err := layOutLocal(dir, f)
 	if err != nil {
@@ -165,8 +165,8 @@ func layOutLocal(dir string, f runFlags) (c *nodes.Cluster, err error) {
 	return c, core.AllowData(c, append([]string{"."}, f.dataRoots...)...)
 }
 
-// localDefaults returns the environment variables that let a job of any size survive a restart of its node. It leaves out the
-// settings that the user has made.
+// localDefaults returns the environment variables that let a job of any size survive a restart of the private node. It leaves out
+// the settings that the user has made.
 func localDefaults(c *nodes.Cluster) (env []string) {
 	given := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()})
 	for key, value := range map[string]string{
@@ -179,9 +179,9 @@ func localDefaults(c *nodes.Cluster) (env []string) {
 	return env
 }
 
-// `settled` reports whether the private node has nothing left to do for the run. After a successful run, it waits until the output
-// of ended jobs is published, because a program leaves publishing to the node if Kafka is slow. After a failed run, a job that has
-// not ended also counts as unfinished work.
+// `settled` reports whether the private node has nothing left to do for the run. After a successful run, it first waits until the
+// output of ended jobs is published. The wait is needed because, if Kafka is slow, a program leaves the publishing to the node.
+// After a failed run, a job that has not ended also counts as unfinished work.
 func (a *Commands) settled(ctx context.Context, succeeded bool) (settled bool, problem string) {
 	c, _, err := a.Open()
 	if err != nil {

@@ -166,8 +166,8 @@ func (p *logPrinter) print(list []processView) error {
 	return nil
 }
 
-// follow prints new lines until ctx ends. It keeps reading the files of replaced processes, whose last lines may explain why they
-// ended.
+// follow prints new lines until ctx ends. It keeps reading the log file of a replaced process, because the last lines may explain
+// why the process ended.
 func (p *logPrinter) follow(ctx context.Context, list []processView, find func() ([]processView, error)) error {
 	p.tail = -1
 	for jobs.Pause(ctx, followEvery) == nil {

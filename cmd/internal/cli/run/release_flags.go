@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/readiness"
 )
 
-// releaseFlags say how a new version of a program takes over its job.
+// releaseFlags say how a new version of a program takes over the program's job.
 type releaseFlags struct {
 	fresh    bool
 	replaces uint32

@@ -211,7 +211,8 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 	return r.run(ctx)
 }
 
-// openJournal opens the journal that `holdfast logs` reads. It returns nil if there is no place for one; the run works without it.
+// openJournal opens the journal that `holdfast logs` reads. It returns nil if there is nowhere to store a journal. The run then
+// continues without one.
 func openJournal(submission, program, job string) *supervise.Journal {
 	dir, err := runsDir()
 	if err != nil {

@@ -24,21 +24,21 @@ import (
 const (
 	// jobPoll is the polling interval for the job's status.
 	jobPoll = 500 * time.Millisecond
-	// leaveLimit is how long to wait for the processes to exit by themselves once their job has ended. Their state hosts notify
-	// them of the end.
+	// leaveLimit is how long to wait for the processes to exit by themselves once their job has ended. The processes learn from
+	// their state hosts that the job has ended.
 	leaveLimit = 5 * time.Second
-	// overLimit is the timeout for checking the job before a restart. lookLimit is the timeout for checking it before a process's
-	// exit is printed.
+	// overLimit is the timeout for checking the job before a restart. lookLimit is the timeout for checking the job before a
+	// process's exit is printed.
 	overLimit = 2 * time.Second
 	lookLimit = 500 * time.Millisecond
 	// `hopeless` is the number of consecutive process failures after which a run gives up, if the run has no job yet.
 	hopeless = 5
-	// refusedCode is the exit code of a program that can never run as it is, because the cluster or its own client refuses the job.
-	// It is EX_CONFIG of sysexits.h.
+	// refusedCode is the exit code of a program that can never run as it is, because the cluster or the program's own client
+	// refuses the job. The value is EX_CONFIG of sysexits.h.
 	refusedCode = 78
 )
 
-// runner holds the state of one `holdfast run` invocation: the supervisor and the job that it serves.
+// runner holds the state of one `holdfast run` invocation: the supervisor and the job that the supervised processes work on.
 type runner struct {
 	app        *Commands
 	cluster    *connect.Cluster
@@ -204,9 +204,9 @@ func (r *runner) jobHasEnded() bool {
 	return r.look(ctx)
 }
 
-// `over` reports whether an exited process needs no replacement. As long as the job continues, the process is replaced, even if it
-// exited cleanly after being asked to stop. If the run has no job, a restart could save nothing, so only a failed process is
-// restarted, and only a few times.
+// `over` reports whether an exited process needs no replacement. As long as the job continues, the process is replaced, even if the
+// process exited cleanly after being asked to stop. If the run has no job, a restart could save nothing, so only a failed process
+// is restarted, and only a few times.
 func (r *runner) over(ctx context.Context, end procs.Exit, ends int) bool {
 	r.mu.Lock()
 	known := r.ended
@@ -246,7 +246,7 @@ func (r *runner) find(ctx context.Context) string {
 }
 
 // `choose` returns the job named by --job, unless that job had ended before the run. Without --job, it returns the only job that
-// this run has submitted. If there are several, it returns none, and the exit codes of the processes decide the outcome.
+// this run has submitted. If there are several, `choose` returns "", and the exit codes of the processes decide the outcome.
 func (r *runner) choose(list []*holdfastv1.JobSummary) string {
 	var fit []string
 	for _, j := range list {

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// awaitKafka waits until a finished job's output has been published to Kafka, as the job's program does. It fails if a sink has
-// stopped. The program's exit code cannot show this, because the processes of a finished job are stopped.
+// awaitKafka waits until a finished job's output has been published to Kafka, as the job's program does. awaitKafka fails if a sink
+// has stopped. The program's exit code cannot reveal a stopped sink, because the processes of a finished job are stopped.
 func (r *runner) awaitKafka(ctx context.Context, job *holdfastv1.JobDescription) error {
 	var watch sinkwatch.Watch
 	for {

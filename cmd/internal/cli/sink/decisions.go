@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file implements the commands that unblock output when a sink's target rejects it.
+// This file implements the commands that unblock output when a sink's target rejects that output.
 
 type redirectFlags struct {
 	topics, properties        []string
@@ -145,7 +145,7 @@ sinks of the earlier job as long as they have unpublished output.`,
 			}
 			r.Job, r.SinkId, r.RequestId = args[0], s.ID, id
 			_, err = js.DiscardOutput(ctx, r)
-			return err //nolint:wrapcheck // its status says what to do
+			return err //nolint:wrapcheck // the error's status says what to do
 		}, f.done)
 	})
 	return cmd
@@ -230,7 +230,7 @@ func (a *Commands) decideSinks(ctx context.Context, job string, names []string, 
 }
 
 // firstInLine finds the sinks that the user names by id, by operator, or by operator and subtask. If a name matches sinks of
-// several jobs, it selects only the sinks of the job that must publish first.
+// several jobs, firstInLine selects only the sinks of the job that must publish first.
 func firstInLine(list []view.Sink, job string, names []string) (chosen []view.Sink, err error) {
 	for _, name := range names {
 		first, found := "", false

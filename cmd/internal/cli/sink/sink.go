@@ -125,7 +125,7 @@ cases. SINK is an id or OPERATOR/SUBTASK; --all means every sink that needs a de
 // resolvedView is the printed result of the user's decision on whether a sink's output was published.
 type resolvedView struct {
 	ID string `json:"id"`
-	// Decision is PUBLISHED or NOT_PUBLISHED. The next field counts the units that it applies to.
+	// Decision is PUBLISHED or NOT_PUBLISHED. Units counts the units that the decision applies to.
 	Decision string `json:"decision"`
 	Units    uint32 `json:"units"`
 	Records  uint64 `json:"records"`

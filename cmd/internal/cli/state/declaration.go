@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// selectState returns the decoder of the state that the flags name, or of the only state that fits them.
+// selectState returns the decoder of the state that the flags name, or of the only state that matches the flags.
 func (f *stateFlags) selectState(where string, states []values.Decoder) (d values.Decoder, err error) {
 	uid, name := f.uid, f.state
 	if uid == "" || name == "" { // if both are given, the node reports whether the state exists
@@ -22,7 +22,7 @@ func (f *stateFlags) selectState(where string, states []values.Decoder) (d value
 	return f.withKeyType(values.Find(states, uid, name)), nil
 }
 
-// withKeyType applies --key-type. A broadcast state keeps the type that it declares.
+// withKeyType applies --key-type to the decoder `d`. A broadcast state keeps its declared key type.
 func (f *stateFlags) withKeyType(d values.Decoder) values.Decoder {
 	d.KeysAs = f.keyType
 	if own := d.OperatorState.GetMapKeyType(); values.Known(own) {

@@ -19,7 +19,7 @@ type entryPage interface {
 	GetType() string
 }
 
-// decodePage decodes entries using the descriptor that came with them. A node of an older version sends only the type.
+// decodePage decodes entries using the descriptor that was sent with the page. A node of an older version sends only the type.
 func decodePage(d *values.Decoder, p entryPage, keysOnly bool) []values.Entry {
 	d.Value = cmp.Or(p.GetStateDescriptor(), &holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: p.GetType()})
 	out := []values.Entry{}
@@ -98,7 +98,7 @@ func (a *Commands) writeEntries(w io.Writer, entries []values.Entry, keysOnly bo
 	return a.Table(w, t)
 }
 
-// addRows adds rows to a table and names its columns, which are the same for all rows of a state.
+// addRows adds rows to a table and names the table's columns, which are the same for all rows of a state.
 func addRows(t *render.Table, key string, rows values.Rows) {
 	for _, row := range rows {
 		header, cells := []string{"KEY"}, []string{key}

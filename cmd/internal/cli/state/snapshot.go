@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// openSnapshotState opens the state of the checkpoint or savepoint that the flags name, and sets d to its decoder. If the user gave
-// no keys, it reads all keys.
+// openSnapshotState opens the state of the checkpoint or savepoint that the flags name, and sets d to the state's decoder. If the
+// user gave no keys, openSnapshotState reads all keys.
 func (f *stateFlags) openSnapshotState(ctx context.Context, c *connect.Cluster, d *values.Decoder, typed []string, keysOnly bool) (r *snapshots.Reader, keys [][]byte, _ error) {
 	description, err := snapshots.Describe(ctx, c, f.Path())
 	if err != nil {
@@ -124,7 +124,7 @@ func (a *Commands) stateScanCommand() *cobra.Command {
 	return cmd
 }
 
-// scanner prints entries as they come.
+// scanner prints state entries as they arrive.
 type scanner struct {
 	app       *Commands
 	flags     stateFlags

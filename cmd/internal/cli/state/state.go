@@ -100,7 +100,7 @@ func onlyState(where string, states []values.Decoder, uid, state string) (string
 	}
 }
 
-// stateChoices lists, for each pair of an operator uid and a state name, the flags that select it.
+// stateChoices lists, for each pair of an operator uid and a state name, the flags that select that state.
 func stateChoices(states [][2]string, separator string) string {
 	choices := make([]string, len(states))
 	for i, at := range states {

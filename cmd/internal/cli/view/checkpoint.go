@@ -31,7 +31,7 @@ type Checkpoint struct {
 	SavepointError *Error `json:"savepoint_error,omitempty"`
 }
 
-// TriggerText returns what triggered the checkpoint, and says if it is a savepoint.
+// TriggerText returns what triggered the checkpoint, and says whether the checkpoint is a savepoint.
 func (v Checkpoint) TriggerText() string {
 	if v.Kind == "SAVEPOINT" {
 		return "SAVEPOINT"
@@ -168,7 +168,7 @@ func CheckpointDetailOf(d *holdfastv1.DescribeCheckpointResponse) CheckpointDeta
 	return v
 }
 
-// Slowest holds the longest times among a checkpoint's subtasks, and the total of their in-flight data.
+// Slowest holds the longest times among a checkpoint's subtasks, and the total of the subtasks' in-flight data.
 type Slowest struct {
 	MaxStartDelayMs *float64 `json:"max_start_delay_ms,omitempty"`
 	MaxAlignmentMs  *float64 `json:"max_alignment_ms,omitempty"`

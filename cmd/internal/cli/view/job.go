@@ -132,8 +132,8 @@ type Position struct {
 	Topic      string `json:"topic"`
 	Partition  uint32 `json:"partition"`
 	NextOffset int64  `json:"next_offset"`
-	// HighWatermark is the end of the split when the position was taken, and Lag is the distance to it. Both are absent if the
-	// reader did not know the end.
+	// HighWatermark is the end of the split when the position was taken, and Lag is the distance from the position to that end.
+	// Both are absent if the reader did not know the end.
 	HighWatermark *int64 `json:"high_watermark,omitempty"`
 	Lag           *int64 `json:"lag,omitempty"`
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// Sink describes an exactly-once sink or, for Kafka, one subtask of the sink. Units, Records and Bytes count its unpublished
-// output.
+// Sink describes an exactly-once sink or, for Kafka, one subtask of the sink. Units, Records and Bytes count the output that is not
+// yet published.
 type Sink struct {
 	ID          string `json:"id"`
 	OperatorUID string `json:"operator_uid"`

@@ -1,5 +1,5 @@
-// Package registrytest is a fake Schema Registry that Confluent's Python client accepts. It stores schemas as they
-// are sent, and checks neither their syntax nor their compatibility.
+// Package registrytest is a fake Schema Registry that Confluent's Python client accepts. It stores schemas exactly as sent, and
+// checks neither their syntax nor their compatibility.
 package registrytest
 
 import (
@@ -71,7 +71,7 @@ func Start(t testing.TB) *Registry {
 	return r
 }
 
-// Register adds a schema of the type AVRO, PROTOBUF or JSON to a subject, and returns its id.
+// Register adds a schema of the type AVRO, PROTOBUF or JSON to a subject, and returns the schema's id.
 func (r *Registry) Register(subject, schemaType, text string, references ...Reference) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

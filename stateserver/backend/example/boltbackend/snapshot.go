@@ -137,8 +137,8 @@ func (e *entries) chunk() ([]byte, error) {
 	return b, err
 }
 
-// fail records an error. It first reads to the end of the file, to see whether the file's hash is wrong. That error is more useful,
-// because it names the file.
+// fail records an error. It first reads to the end of the file, to see whether the file's hash is wrong. If so, fail records the
+// hash error instead, because that error names the file.
 func (e *entries) fail(err error) {
 	if _, file := io.Copy(io.Discard, e.r); file != nil {
 		err = file

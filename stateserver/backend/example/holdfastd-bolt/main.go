@@ -1,5 +1,5 @@
-// Command holdfastd-bolt is holdfastd with one more state backend, as an example of a daemon with a custom backend. Jobs select it
-// with state.backend: bolt.
+// Command holdfastd-bolt is holdfastd with one more state backend, as an example of a daemon with a custom backend. Jobs select
+// that backend with state.backend: bolt.
 package main
 
 import (

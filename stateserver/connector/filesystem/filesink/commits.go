@@ -44,8 +44,9 @@ func (c commits) exists(ctx context.Context, number uint64) (bool, error) {
 	return err == nil, err
 }
 
-// `newest` returns the number of the newest record, or 0. It probes in growing steps from `number`, an earlier newest record. It
-// does not list the directory, because a listing would grow with the age of the job.
+// `newest` returns the number of the newest record, or 0 if there is none. It probes in growing steps from `number`, which
+// identifies a record that was once the newest. It does not list the directory, because a listing would grow with the age of the
+// job.
 func (c commits) newest(ctx context.Context, number uint64) (uint64, error) {
 	ok, err := c.exists(ctx, number)
 	if !ok {
@@ -79,8 +80,8 @@ func (c commits) read(ctx context.Context, number uint64) (r record, err error) 
 	return r, err
 }
 
-// create writes a record, and reports whether it became the newest. The previous record must exist; otherwise a restored backup
-// could leave a gap.
+// create writes a record, and reports whether that record became the newest. The previous record must exist; otherwise a restored
+// backup could leave a gap.
 func (c commits) create(ctx context.Context, number uint64, r record) (bool, error) {
 	if ok, err := c.exists(ctx, number-1); !ok {
 		return false, err

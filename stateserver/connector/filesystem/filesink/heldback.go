@@ -10,7 +10,8 @@ import (
 
 const longestMonthMs = 32 * 24 * 3_600_000 // leaves room for a daylight saving change
 
-// completeThrough returns the time up to which the sink has all its rows, once its subtasks have passed dataTime (rule U9).
+// completeThrough returns the time up to which the sink has received all rows, given that the sink's subtasks have passed dataTime
+// (rule U9).
 //
 // Rows that are still to come have timestamps after dataTime, except within a window's allowed lateness. But a column of such a row
 // may hold an earlier time: the time of any record that an upstream window or join still holds, or the start of that record's
@@ -41,7 +42,7 @@ func (t *target) completeThrough(dataTime int64) int64 {
 }
 
 // notHeld returns a time such that the operator holds no records at or before it, given that the operator has emitted its results
-// up to `emitted`. A session can be of any length, so only its last record is accounted for.
+// up to `emitted`. A session can be of any length, so only the session's last record is accounted for.
 func notHeld(d *holdfastv1.OperatorDefinition, emitted int64) int64 {
 	w := d.GetWindows()
 	switch {

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// checkLayout refuses a partition layout that is probably a mistake. Only the rows can reveal such a mistake, because their columns
-// need not be declared. If the directory already has such partitions, the layout is accepted.
+// checkLayout refuses a partition layout that is probably a mistake. Only the rows can reveal such a mistake, because a job need
+// not declare its columns. If the directory already has such partitions, the layout is accepted.
 func (s *staging) checkLayout(ctx context.Context) error {
 	if s.laidOut || s.sample == nil {
 		return nil

@@ -16,12 +16,12 @@ const (
 	// These are the maximum lengths of one path element and of a partition's whole directory path. They suit common file systems,
 	// and leave room in the 1,024 bytes of an S3 key.
 	maxElementBytes, maxDirBytes = 255, 640
-	// `quarter` is a quarter of an hour. Every time zone's offset is a multiple of it, so all times in one quarter of an hour fall
-	// into the same partition.
+	// `quarter` is a quarter of an hour. Every time zone's offset is a multiple of this duration, so all times in one quarter of an
+	// hour fall into the same partition.
 	quarter = 15 * time.Minute
 )
 
-// layouts maps each time function to the format of its directories.
+// layouts maps each time function to the format of the directory names that the function produces.
 var layouts = map[string]string{"month": "month=2006-01/", "date": "date=2006-01-02/", "day": "date=2006-01-02/", "hour": "date=2006-01-02/hour=15/"}
 
 var function = regexp.MustCompile(`^(\w+)\s*\(\s*(.*?)\s*\)$`)

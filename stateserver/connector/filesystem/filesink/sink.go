@@ -140,7 +140,7 @@ func explain(url string, err error) error {
 	return err
 }
 
-// withoutPartitions removes partition directories from an error message, because their names contain row values. If the cause e
+// withoutPartitions removes partition directories from an error message, because directory names contain row values. If the cause e
 // names a file in a partition, only the file's base name is kept. Otherwise err is returned unchanged.
 func withoutPartitions(url string, e *storage.Error, err error) error {
 	name := strings.TrimPrefix(e.URL, url)

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// spill is a local file for rows that wait until their partition's file is open. The zero value is empty.
+// spill is a local file for rows that must wait until the output file of their partition is open. The zero value is empty.
 type spill struct {
 	file *os.File
 	w    *bufio.Writer

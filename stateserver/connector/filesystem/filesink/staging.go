@@ -21,8 +21,8 @@ const (
 	maxOpen = 64
 	// maxPartitions bounds the partitions of one commit.
 	maxPartitions = 50_000
-	// maxBuffered is the most memory that all open files may buffer together, on a node with enough memory. Above it, the largest
-	// buffer is flushed. The limit is checked after every checkEvery bytes of rows.
+	// maxBuffered is the most memory that all open files may buffer together, on a node with enough memory. Above this limit, the
+	// largest buffer is flushed. The limit is checked after every checkEvery bytes of rows.
 	maxBuffered, checkEvery = 48 << 20, 256 << 10
 )
 
@@ -120,9 +120,10 @@ func (s *staging) partitionOf(r publish.Row) (*partition, error) {
 // yieldRow is a callback that receives a row and the number of its partition.
 type yieldRow func(partition int, r publish.Row) error
 
-// writeAll writes the rows of maxOpen partitions, starting at partition number `first`. Rows of other partitions are spilled to
-// local files, grouped by the next digit of their partition number as in a radix sort. writeAll then processes each spill file in
-// the same way. `unit` is the place value of that digit.
+// writeAll writes all rows that `each` yields, with at most maxOpen partition files open at a time. It directly writes the rows of
+// the maxOpen partitions whose numbers start at `first`. It spills all other rows to local files, and then calls itself for each
+// spill file. As in a radix sort, one base-maxOpen digit of a row's partition number selects the spill file. `unit` is that digit's
+// place value, and each level of recursion uses the next higher digit.
 func (s *staging) writeAll(ctx context.Context, first, unit int, each func(yieldRow) error) error {
 	var spills [maxOpen]spill
 	defer func() {

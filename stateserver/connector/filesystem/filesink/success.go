@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// openPartitions tracks the time partitions that have no _SUCCESS file yet. Each is recorded in a file of its own. The file's name
-// begins with the partition's end time, and its content is the partition's directory.
+// openPartitions tracks the time partitions that have no _SUCCESS file yet. Each partition is recorded in a file of its own. The
+// file's name begins with the partition's end time, and the file's content is the partition's directory.
 type openPartitions struct {
 	store storage.DataStore
 	dir   string

@@ -37,7 +37,7 @@ type target struct {
 	temp    string
 	commits commits
 	open    openPartitions
-	// `prefix` is the start of the sink's file names. The commit's number follows it.
+	// `prefix` is the start of the sink's file names. The commit's number follows the prefix.
 	prefix string
 	// `shrinking` is the ratio of output bytes to file bytes in the last commit.
 	shrinking float64

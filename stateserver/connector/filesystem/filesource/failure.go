@@ -24,7 +24,7 @@ func (e *gapError) Error() string {
 func (e *gapError) Unwrap() error { return e.at }
 
 // `gap` returns the error for a file whose remainder cannot be read, or nil if the user has accepted that loss. The user's consent
-// does not cover files that appear after it was given.
+// does not cover files that appear after the consent was given.
 func (r *reader) gap(id fileID, kind source.Gap, what string) error {
 	if r.options.AcceptGap && r.listings == 1 {
 		r.options.Notice("gap", what+"; the gap was accepted, so the rest of that file is skipped")

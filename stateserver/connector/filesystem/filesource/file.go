@@ -24,7 +24,7 @@ type file struct {
 	// `dir` is the directory that Name is relative to. `url` is used in messages.
 	dir, url string
 	id       fileID
-	// `settled` is the time at which the file may be read, if it has not changed by then.
+	// `settled` is the time at which the file may be read, if the file has not changed by then.
 	settled time.Time
 }
 

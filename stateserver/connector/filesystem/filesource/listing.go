@@ -14,7 +14,7 @@ const (
 	// rememberedDays is how long a finished file is remembered after it has vanished.
 	rememberedDays = 7
 	// cursorRoom is the number of bytes of a subtask's operator state that are kept free for cursors. The records of finished files
-	// may not use them.
+	// may not use that space.
 	cursorRoom = 8 << 10
 )
 
@@ -91,7 +91,7 @@ func (r *reader) forgetMissing(found map[fileID]*file, room int) {
 	}
 }
 
-// enqueue puts the new files into the queue, in the order of their names, and reports finished files that have changed.
+// enqueue puts the new files into the queue, sorted by name, and reports finished files that have changed.
 func (r *reader) enqueue(found map[fileID]*file) {
 	var changed []string
 	for id, f := range found {
@@ -115,8 +115,8 @@ func (r *reader) enqueue(found map[fileID]*file) {
 	}
 }
 
-// updateEnds sets the end of each split to its offset plus the unread bytes of its files. The parameter `took` is the duration of the
-// listing.
+// updateEnds sets the end of each split to the split's offset plus the number of unread bytes in the split's files. The parameter
+// `took` is the duration of the listing.
 func (r *reader) updateEnds(took time.Duration) {
 	ends := slices.Clone(r.offsets)
 	for _, f := range r.queue {

@@ -121,7 +121,7 @@ func (p path) stat(ctx context.Context) (storage.DataFile, error) {
 	return store.Stat(ctx, p.name)
 }
 
-// isLasting reports whether a store's error persists until the user fixes it.
+// isLasting reports whether a store's error persists until the user fixes the cause.
 func isLasting(err error) bool {
 	return errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrAccessDenied)
 }

@@ -67,8 +67,8 @@ type reader struct {
 	readFrom        time.Time
 	othersHaveFiles bool
 
-	// mu guards the fields `ends` and endsUntil. The ends are -1 before the first listing, and endsUntil is zero if they never become
-	// stale.
+	// mu guards the fields `ends` and endsUntil. The values in `ends` are -1 before the first listing, and endsUntil is zero if
+	// those values never become stale.
 	mu        sync.Mutex
 	ends      []int64
 	endsUntil time.Time
@@ -151,7 +151,7 @@ func (r *reader) Listing() source.Listing {
 	return source.Listing{Read: read, Vacant: read && r.othersHaveFiles && len(r.finished.byID) == 0}
 }
 
-// open starts to read a file, from its cursor if it has one.
+// open starts to read a file. If the file has a cursor, reading resumes there.
 func (r *reader) open(ctx context.Context, f *file) error {
 	store, err := f.env.OpenDirectory(f.dir)
 	if err != nil {
@@ -208,7 +208,7 @@ func (r *reader) postpone(f *file) {
 	}
 }
 
-// read appends rows of the open file. Its errors are those of rows.Reader.
+// read appends rows of the open file to b. It returns the same errors as rows.Reader.
 func (r *reader) read(f *file, b *source.Batch, limit int) error {
 	e, c := source.Entry{Split: r.splitOf(f.id), LeaderEpoch: -1}, r.cursors[f.id]
 	most := int(r.batches.Fit(batchCopies*leastBatchBytes, batchCopies*batchBytes) / batchCopies)

@@ -28,7 +28,8 @@ type Settings struct {
 
 const (
 	maxPaths = 100
-	// splitTopic is the topic of all splits. It does not depend on the paths, so that a new version may change them.
+	// splitTopic is the topic of all splits. It does not depend on the paths, so that a new version of the job may change the
+	// paths.
 	splitTopic = "files"
 )
 
@@ -139,7 +140,7 @@ func (s *fileSource) DiscoverSplits(ctx context.Context, options source.Discover
 	return splits, nil
 }
 
-// Open implements source.Source. It does no I/O, because checkpoints wait for it.
+// Open implements source.Source. It does no I/O, because checkpoints wait for Open to return.
 func (s *fileSource) Open(ctx context.Context, options source.OpenOptions) (source.Reader, error) {
 	r := &reader{fileSource: s, options: options, converter: s.times.Converter(), indexOf: map[uint32]int{}, changes: map[fileID]int{}}
 	r.batches, r.decoding = budget.NewBuffer(ctx), budget.NewBuffer(ctx)

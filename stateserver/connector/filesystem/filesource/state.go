@@ -16,8 +16,8 @@ type cursor struct {
 	ID      fileID `json:"id,string"`
 	URL     string `json:"url"`
 	Version string `json:"version"`
-	// Position is opaque and defined by the format. Bytes is the number of the file's bytes that its split's offset already
-	// includes.
+	// Position is opaque and defined by the format. Bytes is the number of the file's bytes that are already included in the offset
+	// of the file's split.
 	Position []byte `json:"position"`
 	Bytes    int64  `json:"bytes"`
 }
@@ -30,13 +30,13 @@ type finished struct {
 	missingSince uint16
 }
 
-// entryBytes is the stored size of the entry for a finished file, including its id.
+// entryBytes is the stored size of the entry for a finished file, including the file's id.
 const entryBytes = 12
 
 // finishedFiles holds the finished files of a reader.
 type finishedFiles struct {
 	byID map[fileID]finished
-	// `encoded` is nil if it must be rebuilt. Checkpoints share its bytes, so it may only be appended to.
+	// `encoded` is nil if it must be rebuilt. Checkpoints share the slice's bytes, so the only change allowed is appending.
 	encoded []byte
 }
 

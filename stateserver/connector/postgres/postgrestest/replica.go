@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
-// StartReplica starts a standby that streams from the server, asynchronously. The server restarts, because its files are copied.
+// StartReplica starts a standby that streams from the server, asynchronously. StartReplica restarts the server in order to copy the
+// server's files.
 func (s *Server) StartReplica() *Server {
 	s.t.Helper()
 	dir, err := os.MkdirTemp("", "holdfast-postgres-")
@@ -27,7 +28,7 @@ func (s *Server) StartReplica() *Server {
 	return replica
 }
 
-// AwaitReplayed waits until a standby has replayed everything that its primary has written so far.
+// AwaitReplayed waits until a standby has replayed everything that the primary has written so far.
 func (s *Server) AwaitReplayed(primary *Server) {
 	s.t.Helper()
 	position := primary.Query(s.t, "SELECT pg_current_wal_lsn()")[0]

@@ -70,7 +70,7 @@ func (s *Server) URL() string { return "postgres://app@" + s.Address + "/shop" }
 // Pid returns the id of the server's main process.
 func (s *Server) Pid() int { return s.process.Pid() }
 
-// Kill sends SIGKILL to the server and to the processes that it has started.
+// Kill sends SIGKILL to the server and to the processes that the server has started.
 func (s *Server) Kill() {
 	pid := s.process.Pid()
 	_ = s.process.Signal(syscall.SIGSTOP)                                        // so that it neither starts nor reaps a child

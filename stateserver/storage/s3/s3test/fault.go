@@ -9,7 +9,7 @@ import (
 // Fault interferes with a request. It returns true if it has answered the request; otherwise the server answers.
 type Fault func(s *Server, w http.ResponseWriter, r *http.Request) (answered bool)
 
-// Inject starts a fault, and returns a function that ends it.
+// Inject starts a fault, and returns a function that ends the fault.
 func (s *Server) Inject(f Fault) (lift func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -67,7 +67,7 @@ func (s *Server) Requests() []Request {
 	return slices.Clone(s.requests)
 }
 
-// Keys returns the names of all objects, with their buckets, sorted.
+// Keys returns the sorted names of all objects. Each name includes the object's bucket.
 func (s *Server) Keys() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -153,7 +153,7 @@ func (s *Server) put(key string, body []byte) {
 	s.objects[key] = object{body, time.Now()}
 }
 
-// get serves an object, a range of it, or its metadata.
+// get serves an object, a range of the object, or the object's metadata.
 func (s *Server) get(w http.ResponseWriter, r *http.Request, key string) {
 	s.mu.Lock()
 	o, ok := s.objects[key]
@@ -172,7 +172,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, key string) {
 	}
 }
 
-// begin sends the response header for an object or its requested range. The caller sends the body.
+// begin sends the response header for an object or the requested range of the object. The caller sends the body.
 func (o object) begin(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	body, status := o.bytes, http.StatusOK
 	if from, to, ok := strings.Cut(strings.TrimPrefix(r.Header.Get("Range"), "bytes="), "-"); ok {

@@ -1,6 +1,7 @@
 // Package engine defines the interface between package kafka and a Kafka client other than franz-go. Such a client reads the
-// records of a source and writes the records of a sink. It lives in a separate module, so that programs which do not use it need
-// not download it. An older version of that module must still work with this package, so methods and fields may only be added.
+// records of a source and writes the records of a sink. The client lives in a separate module, so that only programs that use the
+// client have to download it. An older version of that module must still work with this package, so methods and fields may only be
+// added.
 package engine
 
 import (
@@ -52,8 +53,8 @@ type WriterOptions struct {
 
 // Reader reads splits. Only HighWatermarks may be called from another goroutine.
 type Reader interface {
-	// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, their
-	// indexes follow those of the existing splits.
+	// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, the
+	// new splits are numbered after the existing splits.
 	Add([]source.Split)
 	// Poll appends at most `most` records to b. It stops soon after it has appended maxBytes bytes.
 	//

@@ -21,7 +21,7 @@ type answer struct {
 	open map[int64]struct{}
 }
 
-// inOrder sorts aborted transactions by their first offset. Brokers sort them by their last offset, or not at all.
+// inOrder sorts aborted transactions by their first offset. Brokers sort the transactions by last offset, or not at all.
 func inOrder(aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) []kmsg.FetchResponseTopicPartitionAbortedTransaction {
 	slices.SortFunc(aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
@@ -30,7 +30,7 @@ func inOrder(aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) []kms
 }
 
 // wholeBatches trims a broker's data to complete batches. It also returns the offset after those batches and the leader epoch of
-// the last one, or -1 for both if there is none. Damaged data is left for nextBatch to report, because nextBatch knows the
+// the last batch, or -1 for both if no batch is complete. Damaged data is left for nextBatch to report, because nextBatch knows the
 // preceding records. nextBatch also reports a truncated first batch, although no broker has sent one since KIP-74.
 func wholeBatches(raw []byte) (whole []byte, next int64, epoch int32) {
 	next, epoch = -1, -1

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// endsEvery is how often a leader is asked for the end offsets of its partitions, and endsLast is how long its answer stays
+	// endsEvery is how often a leader is asked for the end offsets of its partitions, and endsLast is how long the answer stays
 	// valid.
 	endsEvery, endsLast = 500 * time.Millisecond, 2500 * time.Millisecond
 	// endsPatience is the timeout of a request for end offsets.
@@ -21,9 +21,9 @@ const (
 	anyBroker = -1
 )
 
-// Ends polls each broker for the end offsets of its partitions. Separate requests are needed because a lack of fetched records does
-// not prove that a partition has no more: the broker may be down, or fetching may be paused because the program is behind. Ends is
-// safe for concurrent use.
+// Ends polls each broker for the end offsets of that broker's partitions. Separate requests are needed because a lack of fetched
+// records does not prove that a partition has no more records: the broker may be down, or fetching may be paused because the
+// program is behind. Ends is safe for concurrent use.
 type Ends struct {
 	kafka   *kgo.Client
 	ctx     context.Context
@@ -65,8 +65,8 @@ func (e *Ends) Add(splits []source.Split) {
 	}
 }
 
-// Recent appends the high watermark of each split. It appends -1 if the split's leader has not answered recently, or was last asked before the
-// given time.
+// Recent appends the high watermark of each split. It appends -1 if the split's leader has not answered recently, or was last asked
+// before `since`.
 func (e *Ends) Recent(dst []int64, since time.Time) []int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

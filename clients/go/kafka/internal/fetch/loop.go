@@ -95,7 +95,7 @@ func (r *Reader) due(busy map[int32]bool) (due []*question, wait time.Duration) 
 		if full[q.node] {
 			q.wait = min(q.wait, shortWait)
 		}
-		// A broker fills its response in request order, and sends an oversized batch only for the first partition that has data. So
+		// A broker fills a response in request order, and sends an oversized batch only for the first partition that has data. So
 		// the partition that got records most recently goes last.
 		slices.SortFunc(q.parts, func(a, b *partition) int { return cmp.Compare(a.fed, b.fed) })
 	}

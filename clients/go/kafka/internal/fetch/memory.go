@@ -7,7 +7,7 @@ const (
 	batchCopies = 3
 )
 
-// `fit` adjusts the reader's buffer sizes to the memory that its node can currently spare. The caller holds mu.
+// `fit` adjusts the reader's buffer sizes to the memory that the node can currently spare. The caller holds mu.
 func (r *Reader) fit() {
 	if r.memory == nil {
 		return

@@ -28,7 +28,7 @@ type partition struct {
 	// The remaining fields are guarded by Reader.mu.
 
 	// fetchFrom is the next offset to fetch. epoch is the leader epoch of the last batch before that offset, or -1 if unknown. A
-	// broker uses the epoch to detect that its log was truncated.
+	// broker uses the epoch to detect that the log was truncated.
 	fetchFrom int64
 	epoch     int32
 	leader    int32 // -1: not known

@@ -16,8 +16,8 @@ import (
 // Options configure a [Reader]. A zero field means Kafka's default.
 type Options struct {
 	ReadCommitted bool
-	// MaxBytes limits one response (fetch.max.bytes), and PartitionBytes limits one partition in it (max.partition.fetch.bytes). A
-	// larger batch is still delivered, alone.
+	// MaxBytes limits one response (fetch.max.bytes), and PartitionBytes limits one partition in a response
+	// (max.partition.fetch.bytes). A larger batch is still delivered, alone.
 	MaxBytes, PartitionBytes int32
 	// MaxWait is how long a broker waits for MinBytes (fetch.wait.max.ms, fetch.min.bytes).
 	MaxWait  time.Duration
@@ -105,8 +105,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, their
-// indexes follow those of the existing splits.
+// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, the new
+// splits are numbered after the existing splits.
 func (r *Reader) Add(splits []source.Split) {
 	r.mu.Lock()
 	for _, sp := range splits {
@@ -187,7 +187,7 @@ func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 		if more && a.records.left == 0 && len(a.raw) > 0 && r.given >= turnRecords {
 			a.records.data = nil
 			r.mu.Lock()
-			r.current, r.arrived = nil, slices.Insert(r.arrived, 0, a) // before later answers of its partition
+			r.current, r.arrived = nil, slices.Insert(r.arrived, 0, a) // before later answers for the same partition
 			r.mu.Unlock()
 		}
 	}
@@ -223,9 +223,9 @@ func (r *Reader) next(ctx context.Context, wait bool) *answer {
 	}
 }
 
-// choose returns the index of the answer that Poll should read next. It picks the partition with the oldest timestamps, unless
-// another answer has waited too long. That keeps the partitions close in event time, so windows and joins hold less state while a
-// backlog is read. The caller holds mu.
+// choose returns the index of the answer that Poll should read next. It picks the answer of the partition with the oldest
+// timestamps, unless another answer has waited too long. That keeps the partitions close in event time, so windows and joins hold
+// less state while a backlog is read. The caller holds mu.
 func (r *Reader) choose() int {
 	earliest, oldest := 0, 0
 	for i, a := range r.arrived {
@@ -253,8 +253,8 @@ func (r *Reader) release(a *answer) {
 	r.notify()
 }
 
-// putBack makes the reader fetch a partition again from its current position. It is called when the data after that position is
-// damaged. It discards the partition's later answers, so that no record is skipped.
+// putBack makes the reader fetch a partition again from the partition's current position. It is called when the data after that
+// position is damaged. putBack discards the partition's later answers, so that no record is skipped.
 func (r *Reader) putBack(p *partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

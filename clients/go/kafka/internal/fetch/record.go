@@ -21,7 +21,7 @@ func (r *records) take(rows []source.Row, room int, from, to int64) (n, begin in
 	last := uint64(r.lastOffset - r.baseOffset)
 	for n < len(rows) && left > 0 && (at-begin < room || n == 0) {
 		row := &rows[n]
-		// Until the record is known to be wanted, its row holds the offset and timestamp relative to the batch.
+		// Until the record is known to be wanted, the record's row holds the offset and timestamp relative to the batch.
 		at = next(data, at, begin, row)
 		if at == 0 || uint64(row.Offset) > last {
 			return 0, begin, damaged("%d records before offset %d are missing from the batch", r.left, r.lastOffset+1)

@@ -12,7 +12,7 @@ import (
 
 // newestFetch and newestByName are the highest Fetch versions that the reader uses. newestFetch is the first version that
 // identifies topics by id, which keeps the reader from reading another topic with the same name. newestByName is the last version
-// that uses names, and serves topics without an id. From version 12 on, a broker reports where its log was truncated (KIP-320,
+// that uses names, and serves topics without an id. From version 12 on, a broker reports where the log was truncated (KIP-320,
 // KIP-595).
 const newestFetch, newestByName = 13, 12
 
@@ -22,14 +22,14 @@ func MaxVersions() *kversion.Versions { return versions(newestFetch) }
 func versions(fetch int16) *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(int16(kmsg.Fetch), fetch)
-	// Use the last versions that have topic names. A broker may support later versions although its topics have no ids.
+	// Use the last versions that have topic names. A broker may support later versions although the topics have no ids.
 	v.SetMaxKeyVersion(int16(kmsg.OffsetCommit), 9)
 	v.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9)
 	return v
 }
 
 // client returns the client with which to send a request. During an upgrade to Kafka 2.8, a broker may support requests by id
-// although its topics have no ids yet.
+// although the topics have no ids yet.
 func (r *Reader) client(q *question) (*kgo.Client, error) {
 	if !slices.ContainsFunc(q.parts, func(p *partition) bool { return p.topicID == [16]byte{} }) {
 		return r.kafka, nil

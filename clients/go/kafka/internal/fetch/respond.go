@@ -182,7 +182,7 @@ func passes(err error) bool {
 	return false
 }
 
-// `batches` queues record batches for Poll, and sets the next fetch offset to their end.
+// `batches` queues record batches for Poll, and sets the next fetch offset to the end of those batches.
 func (r *Reader) batches(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	raw, next, epoch := wholeBatches(f.RecordBatches)
 	if len(raw) == 0 {

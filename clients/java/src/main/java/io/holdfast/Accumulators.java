@@ -65,9 +65,9 @@ final class Accumulators {
     private Accumulators() {}
 
     /**
-     * Returns the type in which the function's accumulators are stored. Returns null if plain JSON would not restore them, or if
-     * they must be merged and the function has no merge method. The result determines the format of open windows' state, so it
-     * must stay the same from one release to the next.
+     * Returns the type in which the function's accumulators are stored. Returns null if plain JSON would not restore the
+     * accumulators, or if the accumulators must be merged and the function has no merge method. The result determines the format
+     * of open windows' state, so the result must stay the same from one release to the next.
      */
     static <A> TypeInformation<A> typeOf(AggregateFunction<?, A, ?> function, boolean merges) {
         try {

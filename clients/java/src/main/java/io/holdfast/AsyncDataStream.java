@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Applies an {@link AsyncFunction} to any stream. Each subtask has up to {@code capacity} calls in flight, by default 100. The
- * timeout applies to each value, including its retries, and 0 means no timeout. After an error or a timeout, the record counts as
+ * timeout applies to each value, including any retries, and 0 means no timeout. After an error or a timeout, the record counts as
  * failed. No call is stored in a checkpoint, so calls are repeated after a restart. Results are always emitted in input order,
  * even with the unordered methods.
  */

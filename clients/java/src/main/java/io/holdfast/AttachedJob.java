@@ -35,7 +35,7 @@ public final class AttachedJob {
     }
 
     /**
-     * Waits until the job has the operators, and runs their functions until the job ends, as {@link
+     * Waits until the job declares the attached operators, and runs their functions until the job ends, as {@link
      * StreamExecutionEnvironment#execute} does.
      */
     public void execute() throws Exception {

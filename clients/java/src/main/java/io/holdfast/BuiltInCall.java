@@ -12,7 +12,7 @@ import java.util.Objects;
 
 /**
  * Calls a built-in operator, which the nodes implement and identify by name (rule S32). Each of the operator's records is a list
- * that holds a value and its fields.
+ * that holds a value and the fields extracted from that value.
  */
 final class BuiltInCall {
     /** Builds a result from a value and the fields that the operator emitted with that value. */

@@ -68,12 +68,12 @@ public class DataStream<T> {
         return transform(function, (f, value, out) -> f.processElement(value, out.context(), out));
     }
 
-    /** Sends each value to the subtask that owns its key. The type of the keys is the selector's declared result. */
+    /** Sends each value to the subtask that owns the value's key. The type of the keys is the selector's declared result. */
     public <K> KeyedStream<T, K> keyBy(KeySelector<T, K> selector) {
         return keyBy(selector, KeyedStream.keyTypeOf(selector));
     }
 
-    /** Sends each value to the subtask that owns its key. The key is of the given type. */
+    /** Sends each value to the subtask that owns the value's key. The key is of the given type. */
     public <K> KeyedStream<T, K> keyBy(KeySelector<T, K> selector, TypeInformation<K> keyType) {
         return new KeyedStream<>(this, Partitioning.PARTITIONING_BY_KEY, selector, keyType);
     }
@@ -104,7 +104,7 @@ public class DataStream<T> {
         return new BroadcastStream<>(this, List.of(states));
     }
 
-    /** Sends each value to the subtask that the partitioner chooses for its key. */
+    /** Sends each value to the subtask that the partitioner chooses for the value's key. */
     public <K> DataStream<T> partitionCustom(Partitioner<K> partitioner, KeySelector<T, K> selector) {
         return new DataStream<>(env, routed(new Node.Routing(Partitioning.PARTITIONING_CUSTOM, selector, null, partitioner)), type);
     }
@@ -169,9 +169,10 @@ public class DataStream<T> {
 
     /**
      * Delays each value until the value can no longer change, and then emits it once. Put this operator before anything that acts
-     * on the result of a window or a join, such as an alert. A result is provisional while records may still arrive that change
-     * it, for example because the clock has closed its window during a pause. The operator holds such a value for as long as
-     * necessary, and drops it if it is withdrawn. At the end of the input, it emits all remaining values.
+     * on the result of a window or a join, such as an alert. A result is provisional as long as later records may still change
+     * it. This happens, for example, when the clock closes a window during a pause in the input. The operator holds such a value
+     * for as long as necessary, and drops any value that is withdrawn. At the end of the input, the operator emits all remaining
+     * values.
      */
     public SingleOutputStreamOperator<T> finalResults() {
         return finalResults(Duration.ZERO);
@@ -265,8 +266,8 @@ public class DataStream<T> {
     }
 
     /**
-     * Gives the values to a function in batches, once their checkpoint has completed. One process of the job gets all batches, in order.
-     * A target that recognizes the id of a batch gets each value exactly once.
+     * Gives the values to a function in batches, each after the checkpoint that covers the batch has completed. One process of
+     * the job gets all batches, in order. A target that recognizes the id of a batch gets each value exactly once.
      */
     public DataStreamSink<T> sinkCommitted(CommittedSink<T> function) {
         Node step = env.graph.add(new Node(List.of(new Node.Argument(unkeyed(), type, null))));
@@ -300,7 +301,7 @@ public class DataStream<T> {
     }
 
     private List<Node.Edge> unkeyed() {
-        // For a keyed stream, insert a pass-through function, so that the values stay in the subtasks of their keys.
+        // For a keyed stream, insert a pass-through function, so that each value stays in the subtask that owns the value's key.
         return this instanceof KeyedStream<?, ?> ? filter(any -> true).edges : edges;
     }
 }

@@ -12,7 +12,7 @@ import io.holdfast.types.Types;
 import java.time.Duration;
 import java.util.List;
 
-/** A builder for a window join, an interval join or a table join. {@code apply} or {@code process} completes it. */
+/** A builder for a window join, an interval join or a table join. {@code apply} or {@code process} completes the join. */
 public final class JoinedStreams<A, B> {
     private final Join.Builder join = Join.newBuilder();
     private DataStream<A> left;
@@ -80,7 +80,7 @@ public final class JoinedStreams<A, B> {
         return this;
     }
 
-    /** Sets a filter that marks deletes: a table row for which the filter returns true deletes its key. */
+    /** Sets a filter that marks deletes: if the filter returns true for a row, the row's key is deleted from the table. */
     public JoinedStreams<A, B> deleteWhere(FilterFunction<B> deletes) {
         this.deletes = deletes;
         return this;

@@ -48,7 +48,7 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
 
     /**
      * Drops a value if another value with the same key occurred less than {@code ttl} earlier in event time. A dropped value also
-     * restarts that period. The other values are emitted when the watermark reaches their time, so the earliest value wins,
+     * restarts that period. The other values are emitted when the watermark reaches their timestamps, so the earliest value wins,
      * whatever the order of arrival.
      */
     public SingleOutputStreamOperator<T> distinct(Duration ttl) {
@@ -95,12 +95,12 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         return new JoinedStreams<>(this, other, JoinKind.JOIN_KIND_INTERVAL);
     }
 
-    /** Begins a join of each value with the newest row of its key. */
+    /** Begins a join of each value with the newest row for the value's key. */
     public <B> JoinedStreams<T, B> joinTable(KeyedStream<B, K> rows) {
         return new JoinedStreams<>(this, rows, JoinKind.JOIN_KIND_TABLE);
     }
 
-    /** Begins a join of each value with the row that its key had at the value's time. */
+    /** Begins a join of each value with the row that was current for the value's key at the value's timestamp. */
     public <B> JoinedStreams<T, B> joinTableAsOf(KeyedStream<B, K> rows) {
         return new JoinedStreams<>(this, rows, JoinKind.JOIN_KIND_TABLE_AS_OF);
     }
@@ -124,7 +124,8 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     }
 
     /**
-     * Returns the declared result type of a selector. A lambda's serialized form reveals the class, but not its type arguments.
+     * Returns the declared result type of a selector. A lambda's serialized form reveals the class, but not the class's type
+     * arguments.
      */
     static <K> TypeInformation<K> keyTypeOf(KeySelector<?, K> selector) {
         Class<?> type = selector.getClass();

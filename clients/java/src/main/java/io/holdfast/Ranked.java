@@ -8,7 +8,7 @@ import java.util.List;
  * A value with its rank in a window.
  *
  * @param rank counts from 1
- * @param revision whether the ranking replaces an earlier one of its window
+ * @param revision whether the ranking replaces an earlier ranking of the same window
  */
 public record Ranked<T>(int rank, TimeWindow window, T value, boolean revision) {
     /** Builds a result from a value and the fields that the nodes emit with that value. */

@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Says what happens when the program's code throws on a record, a window result, a joined pair or a timer. Pass it to {@code
- * onRecordError} of an operator, a sink or the environment. It is immutable. docs/failed-records.md has the rules.
+ * Says what happens when the program's code throws on a record, a window result, a joined pair or a timer. Pass an action to
+ * {@code onRecordError} of an operator, a sink or the environment. Actions are immutable. docs/failed-records.md has the rules.
  */
 public final class RecordErrorAction {
     final Policy policy;
@@ -28,12 +28,12 @@ public final class RecordErrorAction {
         return of(RecordErrors.newBuilder().setAction("fail"));
     }
 
-    /** Undoes the record's effects, and continues without it. */
+    /** Undoes the record's effects, and continues with the next record. */
     public static RecordErrorAction skip() {
         return of(RecordErrors.newBuilder().setAction("skip"));
     }
 
-    /** Skips the record, and writes it to this topic on the cluster of its source. */
+    /** Skips the record, and writes it to this topic on the Kafka cluster that the record came from. */
     public static RecordErrorAction deadLetter(String topic) {
         return of(RecordErrors.newBuilder().setAction("dead-letter").setDeadLetterTopic(topic));
     }
@@ -49,8 +49,8 @@ public final class RecordErrorAction {
     }
 
     /**
-     * Undoes the record's effects, waits, and processes it again. Use it for outages of a database or a service. By default the
-     * wait doubles from 100 ms to 10 s, and the attempt fails after 5 minutes. The record is never skipped.
+     * Undoes the record's effects, waits, and processes the record again. Use this action for outages of a database or a service.
+     * By default the wait doubles from 100 ms to 10 s, and the attempt fails after 5 minutes. The record is never skipped.
      */
     public static RecordErrorAction retry() {
         return of(RecordErrors.newBuilder().setAction("retry"));
@@ -70,8 +70,8 @@ public final class RecordErrorAction {
     }
 
     /**
-     * Returns a retry action that covers only the given exceptions, their subclasses, and exceptions caused by them. The job's
-     * policy applies to others.
+     * Returns a retry action that covers only the given exceptions, their subclasses, and exceptions caused by any of these. The
+     * job's policy applies to all other exceptions.
      */
     @SafeVarargs
     @SuppressWarnings("varargs")

@@ -60,8 +60,8 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
 
     /**
      * Sets what happens to records on which this operator fails, overriding the job's policy. The policy also covers the key
-     * selector of a {@code keyBy} directly after the operator. The operator then runs in a separate step, so give operators with
-     * state a uid before you add a policy.
+     * selector of a {@code keyBy} directly after the operator. An operator with a policy runs in a separate step, so give
+     * operators with state a uid before you add a policy.
      */
     public SingleOutputStreamOperator<T> onRecordError(RecordErrorAction action) {
         node.onError(action.policy, named);

@@ -9,8 +9,8 @@ import java.util.Objects;
 import java.util.UUID;
 
 /**
- * A field by which {@link WindowedStream#top} sorts values, with its direction. A field may be a number, a text, a time or a boolean. Nulls
- * come last in either direction.
+ * Specifies a field by which {@link WindowedStream#top} sorts values, and the sort direction. A field may be a number, a text, a
+ * time or a boolean. Nulls come last in either direction.
  */
 public final class SortOrder<T> implements Serializable {
     final String direction;

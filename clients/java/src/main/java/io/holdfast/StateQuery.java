@@ -10,8 +10,9 @@ import java.io.IOException;
 import java.util.*;
 
 /**
- * Reads one state from the newest completed checkpoint, so a failure never invalidates an answer. {@link QueryClient} creates it.
- * It is thread-safe, and its methods throw a {@link QueryException} if a node refuses the query or none answers in time.
+ * Reads one state from the newest completed checkpoint, so a failure never invalidates an answer. {@link QueryClient} creates the
+ * query. A query is thread-safe, and its methods throw a {@link QueryException} if a node refuses the query or none answers in
+ * time.
  */
 public class StateQuery<K, V> {
     /**

@@ -67,15 +67,15 @@ public final class StreamExecutionEnvironment {
 
     /**
      * Makes the methods of Flink's API behave as they do in Flink, and selects strict time ({@code pipeline.flink-semantics}).
-     * Call it before the first source is added. docs/migration.md says what it changes.
+     * Call this method before the first source is added. docs/migration.md says what changes.
      */
     public StreamExecutionEnvironment enableFlinkSemantics() {
         return configure(new Configuration().setString("pipeline.flink-semantics", "true"));
     }
 
     /**
-     * Lets only records move event time ({@code pipeline.strict-time}). Each window then has one result, which does not depend on the
-     * pace of the input, and the last window waits for a later record. docs/time.md compares it with the default.
+     * Lets only records move event time ({@code pipeline.strict-time}). Each window then has one result, which does not depend on
+     * the pace of the input, and the last window waits for a later record. docs/time.md compares strict time with the default.
      */
     public StreamExecutionEnvironment enableStrictTime() {
         return set("pipeline.strict-time", "true");
@@ -105,7 +105,7 @@ public final class StreamExecutionEnvironment {
         return set("parallelism.default", String.valueOf(positive(parallelism)));
     }
 
-    /** Sets the number of key groups. A job that has state cannot change it. */
+    /** Sets the number of key groups. A job that has state cannot change this number. */
     public StreamExecutionEnvironment setMaxParallelism(int maxParallelism) {
         plan.setMaxParallelism(positive(maxParallelism));
         return this;
@@ -160,7 +160,10 @@ public final class StreamExecutionEnvironment {
         return onRecordError(RecordErrorAction.skip());
     }
 
-    /** Skips records on which the program's code throws, and writes them to this topic on the cluster of their source. */
+    /**
+     * Skips records on which the program's code throws, and writes them to this topic on the Kafka cluster that the records came
+     * from.
+     */
     public StreamExecutionEnvironment setDeadLetterTopic(String topic) {
         return onRecordError(RecordErrorAction.deadLetter(topic));
     }
@@ -304,7 +307,7 @@ public final class StreamExecutionEnvironment {
 
     /**
      * Submits or joins the job, and runs its functions until the job finishes. When this method runs on the main thread, SIGTERM
-     * and SIGINT stop it.
+     * and SIGINT stop the method.
      *
      * @throws JobExecutionException if the job is refused, fails or is cancelled, or the program is stopped
      */

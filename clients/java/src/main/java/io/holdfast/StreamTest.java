@@ -9,10 +9,10 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 
 /**
- * Runs a job in the calling thread, without a cluster, at parallelism 1. Time passes only when the test advances it. An exception
- * from a function is thrown by the call that caused it, unless a policy handles it. Build the whole job before sending the first
- * value. If the test cannot give the result that a cluster would give, it throws an {@link UnsupportedOperationException} that
- * explains why.
+ * Runs a job in the calling thread, without a cluster, at parallelism 1. Time passes only when the test advances it. If a
+ * function throws and no policy handles the exception, the test's current call rethrows the exception. Build the whole job before
+ * sending the first value. If the test cannot give the result that a cluster would give, it throws an {@link
+ * UnsupportedOperationException} that explains why.
  */
 public final class StreamTest implements AutoCloseable {
     /** A source to which the test sends values. */
@@ -37,7 +37,10 @@ public final class StreamTest implements AutoCloseable {
         }
     }
 
-    /** Holds the list of results. This record is not serializable, so copies of the sink share it and add to the test's list. */
+    /**
+     * Holds the list of results. This record is not serializable, so copies of the sink share the record and add to the test's
+     * list.
+     */
     private record Results<T>(List<T> values) {}
 
     /** Not serializable either. */
@@ -115,7 +118,8 @@ public final class StreamTest implements AutoCloseable {
 
     /**
      * Advances the watermark as the clock does while the input is silent. Windows up to this time emit their results. A value
-     * that is sent later for such a window revises its result. Revisions stop once {@link #watermark} has also passed the window.
+     * that is sent later for such a window revises the window's result. Revisions stop once {@link #watermark} has also passed
+     * the window.
      */
     public void idleUntil(long time) throws Exception {
         runner().advance(time, Long.MIN_VALUE, runner().clock());

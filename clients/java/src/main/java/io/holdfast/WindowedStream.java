@@ -12,7 +12,8 @@ import java.time.Duration;
 import java.util.*;
 
 /**
- * The values of each key, in windows. The README of this client says which kinds of windows keep every value until they close.
+ * The values of each key, in windows. The README of this client says which kinds of windows keep every value until the window
+ * closes.
  */
 public final class WindowedStream<T, K, W extends Window> implements Reducible<T> {
     /** Converts the stored content of a window into the input of a window function. */
@@ -39,7 +40,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         window.setAssigner(assigner);
     }
 
-    /** Keeps windows for this long after their end. Each late value makes its window emit an updated result. */
+    /** Keeps windows for this long after their end. Each late value makes the window emit an updated result. */
     public WindowedStream<T, K, W> allowedLateness(Duration lateness) {
         window.setAllowedLatenessMs(Durations.atLeast(0, "the allowed lateness", lateness));
         return this;

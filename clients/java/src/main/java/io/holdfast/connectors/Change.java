@@ -10,7 +10,7 @@ import java.util.function.Function;
  * A change of a row in a database. A table join and a {@link PostgresSink} with a key apply changes.
  *
  * @param key the columns of the primary key; empty if they are not known
- * @param before the former row, or null. Most databases send only its key, and only for a delete
+ * @param before the former row, or null. Most databases send only the row's key, and only for a delete
  * @param after the new row; null for a delete
  * @param time when the database made the change, or null
  * @param absent the columns of {@link #row} that the database has not sent, such as large values that an update has not

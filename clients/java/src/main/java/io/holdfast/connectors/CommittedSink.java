@@ -1,6 +1,9 @@
 package io.holdfast.connectors;
 
-/** A sink of your own that gets output after its checkpoint has completed. It is not copied, and one thread calls it. */
+/**
+ * A sink of your own that gets output once the checkpoint that covers the output has completed. The sink is not copied, and is
+ * called by only one thread.
+ */
 @FunctionalInterface
 public interface CommittedSink<T> {
     /**

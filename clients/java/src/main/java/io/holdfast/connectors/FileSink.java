@@ -4,8 +4,9 @@ import io.holdfast.runtime.Durations;
 import java.time.Duration;
 
 /**
- * Writes files to a directory below the nodes' {@code connector.allowed-roots}. Rows wait until they fill a file, until the rollover
- * interval has passed, or until the job ends. Methods change the sink and return it; docs/files.md has the rules.
+ * Writes files to a directory below the nodes' {@code connector.allowed-roots}. Rows are buffered until there are enough to fill
+ * a file, until the rollover interval has passed, or until the job ends. Methods change the sink and return it; docs/files.md has
+ * the rules.
  */
 public final class FileSink<T> implements RowSink<T> {
     private final ConnectorSink<T> sink;

@@ -9,9 +9,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Reads a file, all files below a directory, or the files that match a pattern, each of them once. The nodes read them, so they must be
- * below {@code connector.allowed-roots}. A path without a scheme is relative to the program's working directory. Methods change the
- * source and return it; docs/files.md has the rules.
+ * Reads a file, all files below a directory, or the files that match a pattern, each of them once. The nodes do the reading, so
+ * the files must be below {@code connector.allowed-roots}. A path without a scheme is relative to the program's working
+ * directory. Methods change the source and return it; docs/files.md has the rules.
  */
 public final class FileSource<T> implements Source<T, Object, Object> {
     private final ConnectorSource<T> source;
@@ -62,7 +62,7 @@ public final class FileSource<T> implements Source<T, Object, Object> {
         return source.toProto();
     }
 
-    /** Returns the absolute URL of a path. Nothing in it is escaped (rule S23). */
+    /** Returns the absolute URL of a path. Nothing in the URL is escaped (rule S23). */
     static String url(String path) {
         if (path.isEmpty()) {
             throw new IllegalArgumentException("the path of a file source or sink is empty");

@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Describes how the nodes turn files or Kafka messages into rows, and back. {@link Formats} creates one, and each method returns
- * a copy. The nodes validate the properties, which docs/formats.md lists.
+ * Describes how the nodes turn files or Kafka messages into rows, and back. {@link Formats} creates a format, and each method
+ * returns a copy. The nodes validate the properties, which docs/formats.md lists.
  */
 public record Format(Map<String, String> properties) {
     public Format {
@@ -33,8 +33,8 @@ public record Format(Map<String, String> properties) {
     }
 
     /**
-     * Declares a column for each field of a class. A Parquet sink with decimals cannot use this method, because it needs their
-     * precision and a class does not specify one.
+     * Declares a column for each field of a class. A Parquet sink with decimals cannot use this method, because Parquet needs the
+     * precision of each decimal, which a class does not specify.
      */
     public Format withColumns(Class<?> type) {
         String columns = RowColumns.declaration(type);

@@ -46,6 +46,6 @@ public abstract class AbstractProcessFunction<K, O> extends AbstractRichFunction
         public abstract TimeDomain timeDomain();
     }
 
-    /** Called when a timer is due, with the state of its key. */
+    /** Called when a timer is due, with access to the state of the timer's key. */
     public void onTimer(long timestamp, OnTimerContext ctx, Collector<O> out) throws Exception {}
 }

@@ -14,7 +14,7 @@ public abstract class AbstractRichFunction implements Function {
         context = runtimeContext;
     }
 
-    /** Returns the context that says where the function runs, and provides its states. */
+    /** Returns the context that says where the function runs, and provides the function's states. */
     public RuntimeContext getRuntimeContext() {
         return Objects.requireNonNull(context, "a function has no RuntimeContext before open");
     }

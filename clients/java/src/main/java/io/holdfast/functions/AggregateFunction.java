@@ -11,7 +11,7 @@ public interface AggregateFunction<I, A, O> extends Function {
     /** Returns the result for the values that were added. */
     O getResult(A accumulator);
 
-    /** Merges the accumulators of two sessions. Without this method, sessions keep every value until they close. */
+    /** Merges the accumulators of two sessions. Without this method, sessions keep every value until the session closes. */
     default A merge(A a, A b) {
         throw new UnsupportedOperationException("merge");
     }

@@ -5,7 +5,10 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.concurrent.CompletionStage;
 
-/** Starts a call for each value, and does not wait for it. {@link io.holdfast.AsyncDataStream} applies it to a stream. */
+/**
+ * Starts a call for each value, and does not wait for the result. {@link io.holdfast.AsyncDataStream} applies the function to a
+ * stream.
+ */
 @FunctionalInterface
 public interface AsyncFunction<I, O> extends Function {
     /** Starts the call. The subtask's thread runs this method, so it must not block. */

@@ -2,7 +2,10 @@ package io.holdfast.functions;
 
 import java.util.Collection;
 
-/** Says which asynchronous calls are repeated, and when. {@link AsyncRetryStrategies} builds one. Subtasks share it. */
+/**
+ * Says which asynchronous calls are repeated, and when. {@link AsyncRetryStrategies} builds a strategy. Subtasks share the
+ * strategy.
+ */
 public interface AsyncRetryStrategy<O> {
     /** Reports whether a call may be made again after this number of attempts. */
     boolean canRetry(int currentAttempts);

@@ -8,7 +8,10 @@ import java.util.*;
 
 /** The arguments of a program by their names, as in Flink: {@code --topic orders --verbose}. */
 public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
-    /** The placeholder value of an argument that is given without a value. Programs can see it, so it is the same as in Flink. */
+    /**
+     * The placeholder value of an argument that is given without a value. Programs can see the placeholder, so it must be the
+     * same as in Flink.
+     */
     private static final String NO_VALUE = "__NO_VALUE_KEY";
 
     private final Map<String, String> values;

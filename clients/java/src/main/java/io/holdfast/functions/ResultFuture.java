@@ -7,6 +7,6 @@ public interface ResultFuture<O> {
     /** Ends the call with any number of results. */
     void complete(Collection<O> results);
 
-    /** Ends the call with an error. Unless the call is retried, its record fails. */
+    /** Ends the call with an error. Unless the call is retried, the input record fails. */
     void completeExceptionally(Throwable error);
 }

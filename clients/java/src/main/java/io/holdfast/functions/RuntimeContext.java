@@ -28,7 +28,7 @@ public interface RuntimeContext {
     /** Returns the parallelism of the function. */
     int getNumberOfParallelSubtasks();
 
-    /** Returns this context. The method exists because Flink 2 programs get the subtask's index and parallelism through it. */
+    /** Returns this context. The method exists because Flink 2 programs get the subtask's index and parallelism by calling it. */
     default RuntimeContext getTaskInfo() {
         return this;
     }

@@ -1,8 +1,8 @@
 package io.holdfast.functions;
 
 /**
- * Writes values to an external system. After a restart it may get some values again. A function that buffers should implement
- * {@link java.io.Flushable}, and is then flushed after each batch.
+ * Writes values to an external system. After a restart the function may get some values again. A function that buffers should
+ * implement {@link java.io.Flushable}, and is then flushed after each batch.
  */
 public interface SinkFunction<T> extends Function {
     /** Gives the time of the current value. */

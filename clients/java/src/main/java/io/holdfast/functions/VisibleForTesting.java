@@ -1,4 +1,4 @@
 package io.holdfast.functions;
 
-/** Marks what is visible only so that tests can use it. It has no effect. */
+/** Marks an element that is visible only for tests. The annotation has no effect. */
 public @interface VisibleForTesting {}

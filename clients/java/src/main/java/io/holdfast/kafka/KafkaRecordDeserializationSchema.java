@@ -7,7 +7,7 @@ import java.io.IOException;
 
 /** Turns a whole record into any number of values. */
 public interface KafkaRecordDeserializationSchema<T> extends Function {
-    /** Reads the values of records with a schema, and leaves out those for which it returns null. */
+    /** Reads the value of each record with the given schema, and leaves out a record if the schema returns null. */
     static <T> KafkaRecordDeserializationSchema<T> valueOnly(DeserializationSchema<T> schema) {
         return new KafkaRecordDeserializationSchema<>() {
             @Override

@@ -11,8 +11,8 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
     record KafkaSinkContext(int getParallelInstanceId, int getNumberOfParallelInstances) {}
 
     /**
-     * Builds records for one topic from a schema for values and an optional schema for keys. It is its own builder, and its
-     * setters return copies. In a job with Flink's semantics, a setter takes effect even if its result is discarded.
+     * Builds records for one topic from a schema for values and an optional schema for keys. This class is its own builder, and
+     * the setters return copies. In a job with Flink's semantics, a setter takes effect even if its result is discarded.
      *
      * @param calls not part of the API; the settings that result if every setter call takes effect
      */

@@ -53,7 +53,7 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return this;
     }
 
-    /** Reads all topics whose whole name matches. The nodes interpret the pattern as RE2, and ignore its flags. */
+    /** Reads all topics whose whole name matches. The nodes interpret the pattern as RE2, and ignore the pattern's flags. */
     public KafkaSource<T> setTopicPattern(Pattern pattern) {
         settings.change().setTopicPattern(pattern.pattern());
         return this;

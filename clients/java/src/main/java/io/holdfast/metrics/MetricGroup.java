@@ -1,7 +1,7 @@
 package io.holdfast.metrics;
 
 /**
- * Creates the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in {@code holdfast
+ * Creates the metrics of a function. The metrics appear on the nodes' Prometheus endpoint, in the console and in {@code holdfast
  * metrics}, and start from zero in each attempt. Asking for a name again returns the same metric.
  *
  * <p>A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Further ones cause a warning, and are not reported.

@@ -8,7 +8,10 @@ import java.time.zone.ZoneOffsetTransition;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds the tumbling, sliding and calendar windows that contain a given time, as a node does. {@link LocalWindows} uses it. */
+/**
+ * Finds the tumbling, sliding and calendar windows that contain a given time, as a node does. {@link LocalWindows} uses this
+ * class.
+ */
 final class AlignedWindows {
     private static final long DAY = 86_400_000;
 

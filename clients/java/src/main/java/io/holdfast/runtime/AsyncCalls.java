@@ -77,8 +77,9 @@ public final class AsyncCalls {
     }
 
     /**
-     * Makes the calls, and emits their results in order. After a failure, it starts no more calls but waits for those in flight.
-     * Otherwise, if the node resent the batch immediately, the old and new calls together could exceed the capacity.
+     * Makes the calls, and emits their results in order. After a failure, this method starts no more calls, but waits for the
+     * calls in flight. Otherwise, if the node resent the batch immediately, the old and new calls together could exceed the
+     * capacity.
      */
     void process(TypeInformation<?> type) throws Exception {
         List<Call> calls = new ArrayList<>();

@@ -69,7 +69,7 @@ public final class Batch {
         return recordKeys.get(index, type);
     }
 
-    /** Returns the right side of a pair or, for the fold of a window, its accumulator so far. */
+    /** Returns the right side of a pair. For the fold of a window, returns the window's accumulator so far. */
     public <T> T right(TypeInformation<T> type) throws IOException {
         return rights.get(index, type.asExact());
     }

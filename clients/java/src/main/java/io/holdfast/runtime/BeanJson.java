@@ -17,8 +17,8 @@ import java.util.Arrays;
 
 /**
  * The mapping between objects and JSON that a JSON schema uses. If the program supplies a mapper, or the job has Flink's
- * semantics, the mapping uses getters and setters, as Flink does. Otherwise it uses fields, and warns if its first results differ
- * from Flink's.
+ * semantics, the mapping uses getters and setters, as Flink does. Otherwise the mapping uses fields, and warns if its first
+ * results differ from Flink's.
  */
 public final class BeanJson implements Serializable {
     @JsonFormat(shape = JsonFormat.Shape.OBJECT)

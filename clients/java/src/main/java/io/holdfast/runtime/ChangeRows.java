@@ -51,8 +51,8 @@ public final class ChangeRows {
             former = before.isEmpty() ? null : read(reader.without(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES), before);
         } else {
             absent.removeAll(after.keySet());
-            // Read the former row only if it has all primitive fields. A missing one would become 0, which could be mistaken for
-            // a key.
+            // Read the former row only if it has a value for every primitive field. A missing field would become 0, which could
+            // be mistaken for a key.
             if (!before.isEmpty() && columns.keySet().stream().allMatch(c -> !columns.get(c).isPrimitive() || hasValue(before, c))) {
                 former = read(reader, before);
             }

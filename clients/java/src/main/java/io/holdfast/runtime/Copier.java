@@ -1,7 +1,7 @@
 package io.holdfast.runtime;
 
 /**
- * Copies values of one type, with the same result as encoding and decoding them, but much faster. It copies only small values
+ * Copies values of one type, with the same result as encoding and decoding, but much faster. A copier handles only small values
  * whose encoding cannot fail, so the encoding of a copy can be deferred or skipped.
  */
 public interface Copier {

@@ -11,7 +11,10 @@ import java.util.concurrent.*;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Passes the committed output of one sink to its function (rule K17). Its thread outlives the streams, so calls never overlap. */
+/**
+ * Passes the committed output of one sink to the sink's function (rule K17). The delivery thread outlives the streams, so calls
+ * never overlap.
+ */
 final class Delivery {
     /** The node that runs the program, and the job that the program works for. */
     record Route(Channel channel, String address, String job) {}

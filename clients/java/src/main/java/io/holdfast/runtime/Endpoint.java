@@ -87,7 +87,7 @@ final class Endpoint {
         return address.matches("(localhost|127(\\.\\d{1,3}){3}|\\[::1]):\\d+");
     }
 
-    /** Connects to a node. It reads the TLS files each time, since they may be rotated. */
+    /** Connects to a node. The TLS files are read for each connection, since they may be rotated. */
     ManagedChannel connect(String address) throws IOException, GeneralSecurityException {
         String serverName = variables.get(TLS + "SERVER_NAME");
         boolean unix = address.startsWith("unix:");

@@ -14,8 +14,8 @@ import org.slf4j.helpers.MessageFormatter;
 /** Writes to the program's logging library, and keeps the newest lines from INFO up for the node. */
 final class ForwardingLogger extends LegacyAbstractLogger {
     /**
-     * The maximum length of a forwarded line. It exceeds the node's own limit, so that the node notices a long line and marks it
-     * as truncated.
+     * The maximum length of a forwarded line. This length exceeds the node's own limit, so that the node notices a long line and
+     * marks the line as truncated.
      */
     private static final int LINE_LENGTH = 4097;
 

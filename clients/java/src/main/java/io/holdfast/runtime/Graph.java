@@ -136,8 +136,8 @@ public final class Graph {
                 return false;
             }
         }
-        // Of the functions that consume the same output and may modify it, fuse only one. With object reuse, they would share the
-        // value.
+        // If several functions consume the same output and may modify it, fuse only one. With object reuse, fused functions would
+        // share the value.
         boolean taken = in.from().links.stream().anyMatch(link -> link.next() != null && !serializes(link.next()));
         return !in.from().head.step.getFunction().getAssignsTimestamps() && (serializes(node) || !taken);
     }

@@ -113,7 +113,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
         return type.decode(value);
     }
 
-    /** Sets or removes an entry. It throws no checked exceptions, so iterators and entries can use it. */
+    /** Sets or removes an entry. This method throws no checked exceptions, so that iterators and entries can call it. */
     private void write(K key, V value) {
         try {
             byte[] keyBytes = bytesOf(key);

@@ -31,7 +31,9 @@ final class KeyedStates implements RuntimeContext {
         this.keyed = keyed;
     }
 
-    /** Declares the descriptors that a function holds in fields, because it may ask for their states after open. */
+    /**
+     * Declares the descriptors that a function holds in fields, because the function may ask for those states after {@code open}.
+     */
     void declareFields(Object function) throws IllegalAccessException {
         for (Field field : Fields.all(function.getClass()).toList()) {
             if (field.get(function) instanceof StateDescriptor<?> descriptor && !task.has(descriptor.toProto().getName())) {

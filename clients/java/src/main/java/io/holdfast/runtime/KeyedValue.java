@@ -59,7 +59,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
             value = decoded(key);
             copies[key] = written[key] == COPIED ? copies[key] : copyOf(value);
         }
-        // Return a copy of the default, because a function may change it.
+        // Return a copy of the default, because a function may change the returned value.
         return value != null ? value : type.decode(type.encode(defaultValue));
     }
 

@@ -16,7 +16,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
 
     private record Timer(long time, ByteString key) {}
 
-    /** A record that waits for an earlier timer of its key. */
+    /** A record that waits for an earlier timer of the same key. */
     private record Waiting(int argument, LocalRunner.Row row) {}
 
     private static final int TIMERS_AT_END = 1_000;
@@ -125,8 +125,8 @@ final class LocalFunction implements LocalRunner.LocalStep {
     }
 
     /**
-     * Calls the function under its policy, and returns null if the record is skipped. Retries do not actually sleep, but their
-     * pauses count toward the timeout.
+     * Calls the function under its error policy, and returns null if the record is skipped. Retries do not actually sleep, but
+     * the pauses count toward the timeout.
      */
     private Answer attempt(Call.Builder call) throws Exception {
         long waited = 0;
@@ -220,7 +220,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
     }
 
     private List<Part> parts(int state, ByteString key) {
-        // If expired values are visible until they are removed, the test never removes them.
+        // If expired values are visible until they are removed, the test never removes any.
         long ttl = task.declared.getStates(state).getTtlReturnExpired() ? 0 : task.declared.getStates(state).getTtlMs();
         List<Part> parts = states.computeIfAbsent(List.of(state, key), any -> new ArrayList<>());
         parts.removeIf(part -> ttl > 0 && part.written + ttl <= runner.clock());

@@ -4,13 +4,13 @@ import java.util.List;
 
 /**
  * Marks a record of a {@link LocalRunner} that derives from a provisional or revised result. The runner does not send withdrawals
- * between steps. Instead, a step that stores a record checks the record's stamp to see whether it has been withdrawn. The stamp
- * is null for a record that cannot be withdrawn.
+ * between steps. Instead, a step that stores a record checks the record's stamp to see whether the record has been withdrawn. The
+ * stamp is null for a record that cannot be withdrawn.
  */
 record LocalLabel(Stamp stamp, boolean revision) {
     static final LocalLabel PLAIN = new LocalLabel(null, false);
 
-    /** A result that may be withdrawn. The values that stateless functions derive from it have the same stamp. */
+    /** A result that may be withdrawn. The values that stateless functions derive from the result have the same stamp. */
     static final class Stamp {
         /** The results that this result replaces. */
         final List<Stamp> replaces;

@@ -8,7 +8,7 @@ import io.holdfast.simple.v1.WindowAssigner;
 import java.util.List;
 
 /**
- * Computes, as a node does, how long the inputs and the results of each step may still change after data time has passed them.
+ * Computes, as a node does, how long each step's inputs and results may still change after data time has passed their timestamps.
  */
 final class LocalLags {
     final long[] ofInputs;
@@ -41,7 +41,7 @@ final class LocalLags {
         boolean makes = byEventTime || kind == JoinKind.JOIN_KIND_TABLE_AS_OF
                 || kind == JoinKind.JOIN_KIND_INTERVAL && step.getJoin().getLeftOuter();
         provisional[index] = makes || takes && (isStateless(step) || step.hasJoin() && !windows);
-        // A value that comes right after a session's last millisecond still joins it.
+        // A value that comes right after a session's last millisecond still joins the session.
         int grace = byEventTime && by.getGapMs() > 0 && (!strict || takes) ? 1 : 0;
         ofResults[index] = step.getWindow().getAllowedLatenessMs() + grace;
     }

@@ -8,12 +8,12 @@ import java.util.*;
 
 /** A table join of a {@link LocalRunner}. It joins each value with the newest row, or with the row as of the value's time. */
 final class LocalTableJoin implements LocalRunner.LocalStep {
-    /** A value of an as-of join, which is kept until data time has passed it. */
+    /** A value of an as-of join, which is kept until data time has passed the value's timestamp. */
     private static final class Kept {
         final LocalRunner.Row value;
         /** The watermark at which the value is joined. */
         final long due;
-        /** Once the value has been joined, the stamp of its result and the row that it was joined with. */
+        /** Once the value has been joined, the stamp of the result and the row that the value was joined with. */
         LocalLabel.Stamp stamp;
         LocalRunner.Row row;
 
@@ -47,13 +47,13 @@ final class LocalTableJoin implements LocalRunner.LocalStep {
         } else if (!asOf) {
             emit(row, rowOf(row.key(), row.time()), row.label());
         } else if (row.time() > runner.dataTimes[index]) {
-            // If the value is behind the watermark, its row may be in the same backlog. The value waits until the watermark or
-            // data time advances.
+            // If the value is behind the watermark, the matching row may be in the same backlog. The value waits until the
+            // watermark or data time advances.
             values.add(new Kept(row, row.time() > watermark || row.label().stamp() != null ? row.time() : watermark + 1));
         }
     }
 
-    /** Fills the absent columns of a row from its key's former row. */
+    /** Fills the absent columns of a row from the former row with the same key. */
     private LocalRunner.Row merged(LocalRunner.Row row) throws IOException {
         LocalRunner.Row former = rowOf(row.key(), row.time());
         if (former == null || row.value() == null) {

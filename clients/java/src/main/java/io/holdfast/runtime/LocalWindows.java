@@ -9,7 +9,9 @@ import io.holdfast.time.TimeWindow;
 import io.holdfast.types.Types;
 import java.util.*;
 
-/** A window or a window join of a {@link LocalRunner}. It keeps every record, and looks at all of them whenever time passes. */
+/**
+ * A window or a window join of a {@link LocalRunner}. This step keeps every record, and scans all records whenever time passes.
+ */
 final class LocalWindows implements LocalRunner.LocalStep {
     /** A result that a window has emitted. */
     private record Emitted(TimeWindow window, LocalLabel.Stamp stamp) {}
@@ -103,8 +105,8 @@ final class LocalWindows implements LocalRunner.LocalStep {
     }
 
     /**
-     * Adds a record to its window, which absorbs the sessions that it touches. Returns false if that window has expired, unless
-     * the record was in it before.
+     * Adds a record to its window. A session window absorbs any sessions that it touches. Returns false if the window has
+     * expired, unless the record was already in the window before.
      */
     private boolean add(int argument, LocalRunner.Row row, long start, long end, boolean again) {
         boolean sessions = assigner.getGapMs() > 0;

@@ -8,7 +8,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * The settings of a job that the client must know before it has a connection, since they shape the plan or the calls of functions.
+ * The settings of a job that the client must know before connecting, since these settings shape the plan or the calls of
+ * functions.
  *
  * @param flink {@code pipeline.flink-semantics}
  * @param objectReuse {@code pipeline.object-reuse}
@@ -38,7 +39,8 @@ public record Modes(boolean flink, boolean objectReuse, boolean strictTime) {
 
     /**
      * Returns {@code inFlink} in a job with Flink's semantics, and {@code released} otherwise. {@code released} is the behaviour
-     * of earlier releases. If it is chosen and differs from Flink's, the method logs {@code difference} as a warning.
+     * of earlier releases. If {@code released} is chosen and differs from Flink's, the method logs {@code difference} as a
+     * warning.
      */
     public <T> T choose(T released, T inFlink, String difference) {
         if (!flink && !released.equals(inFlink)) {

@@ -26,7 +26,7 @@ public final class Node {
     /** An output of a node: the side output with a tag, or the main output if there is no tag. */
     public record Edge(Node from, String tag, Routing routing) {}
 
-    /** An input stream of a node. If {@code project} is set, its result is sent instead of each value. */
+    /** An input stream of a node. If {@code project} is set, the result of {@code project} is sent instead of each value. */
     public record Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project) {
         public Argument {
             type = type == null ? null : type.asExact();
@@ -46,9 +46,9 @@ public final class Node {
 
     /** The program's settings for the node's step. */
     public final Step.Builder step = Step.newBuilder();
-    /** The node whose parallelism this node shares, unless it sets its own. */
+    /** The node whose parallelism this node shares, unless this node sets its own. */
     public Node follows;
-    /** For a window, the function that computes its accumulators, if it has one. */
+    /** For a window, the function that computes the window's accumulators, if any. */
     public Node fold;
     /** The settings of a window that keeps one accumulator and has no fold. It is null for other nodes. */
     public WindowAccumulators.Spec accumulators;
@@ -62,9 +62,11 @@ public final class Node {
     Node source;
     /** Opens the function's copy. It is null for most functions. */
     public Opener opener;
-    /** Set if the function neither changes nor keeps its input, and passes it to no other function. It then needs no copy. */
+    /**
+     * Set if the function does not change its input, keep it, or pass it to another function. The input then need not be copied.
+     */
     public boolean onlyReads;
-    /** Set if the function decodes its output from bytes, and does not keep it. The next function then needs no copy. */
+    /** Set if the function decodes its output from bytes, and does not keep the output. The next function then needs no copy. */
     public boolean handsOver;
     /** The node that the program created. That is this node, unless this is a copy for another watermark strategy. */
     Node original = this;
@@ -118,7 +120,7 @@ public final class Node {
         }
     }
 
-    /** Returns the name for display: the operator's uid, its name, the class of its function, or the line that added it. */
+    /** Returns the name for display: the operator's uid, name or function class, or the source line that added the operator. */
     String label() {
         String given = owner.step.getUid().isEmpty() ? owner.step.getName() : owner.step.getUid();
         Class<?> type = function.getClass();

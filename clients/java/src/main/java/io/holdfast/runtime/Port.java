@@ -9,7 +9,7 @@ import io.holdfast.types.Types;
 import java.io.IOException;
 import java.util.*;
 
-/** An output of a step. It encodes the values that a function emits, for the step that takes them. */
+/** An output of a step. The port encodes the values that a function emits, for the next step. */
 final class Port {
     static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
 

@@ -17,8 +17,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class Probe {
     static final int IDLE = -1;
     /**
-     * The maximum length of a sample. It exceeds the node's own limit, so that the node notices a long sample and marks it as
-     * truncated.
+     * The maximum length of a sample. This length exceeds the node's own limit, so that the node notices a long sample and marks
+     * the sample as truncated.
      */
     private static final int TEXT_LENGTH = 1025;
     private static final int DEPTH = 3;
@@ -95,7 +95,10 @@ final class Probe {
         return samples;
     }
 
-    /** Formats a value as text. If its class has no toString, the text lists its fields. Formatting never fails the job. */
+    /**
+     * Formats a value as text. If the value's class has no toString, the text lists the value's fields. Formatting never fails
+     * the job.
+     */
     private static String shown(Object value, int depth) {
         try {
             if (value instanceof byte[] bytes) {

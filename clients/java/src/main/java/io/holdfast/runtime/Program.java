@@ -19,7 +19,9 @@ public final class Program {
 
     private Program() {}
 
-    /** Returns the name of the machine, or "" if it is unknown. Linux provides it without a DNS lookup, which can be slow. */
+    /**
+     * Returns the name of the machine, or "" if it is unknown. Linux provides the name without a DNS lookup, which can be slow.
+     */
     static String host() {
         try {
             Path file = Path.of("/proc/sys/kernel/hostname");
@@ -67,9 +69,9 @@ public final class Program {
     }
 
     /**
-     * Makes the first SIGTERM or SIGINT run {@code stop}, until the result is closed. It works only in the main thread. A
-     * shutdown hook would not let main end by itself. The JDK's signal class is accessed by reflection, since javac always warns
-     * about it.
+     * Makes the first SIGTERM or SIGINT run {@code stop}, until the result is closed. This method works only in the main thread.
+     * A shutdown hook would not let main end by itself. The JDK's signal class is accessed by reflection, since javac always
+     * warns about direct use.
      */
     public static AutoCloseable onSignal(Runnable stop) throws ReflectiveOperationException {
         if (!isMainThread() || ModuleLayer.boot().findModule("jdk.unsupported").isEmpty()) {

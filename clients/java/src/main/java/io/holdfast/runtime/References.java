@@ -15,7 +15,7 @@ final class References {
     static final int BYTES = 4;
     /**
      * The maximum total size of the values that are stored for one round. Further values are encoded and sent, so that the node's
-     * memory limits apply to them.
+     * memory limits apply to those values.
      */
     private static final int ROUND_BYTES = 32 << 20;
     private static final int VALUE_OVERHEAD = 32;

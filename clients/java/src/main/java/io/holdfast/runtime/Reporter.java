@@ -9,8 +9,8 @@ import java.util.concurrent.*;
 import java.util.function.Consumer;
 
 /**
- * Samples the tasks of one stream, and answers the node's requests for reports. It runs in its own thread, because gauges are
- * user code.
+ * Samples the tasks of one stream, and answers the node's requests for reports. The reporter runs in its own thread, because
+ * gauges are user code.
  */
 final class Reporter {
     /** The sampling interval. It is a prime number, so that sampling does not fall into step with timers in user code. */

@@ -47,7 +47,7 @@ public final class RowColumns {
         return columns;
     }
 
-    /** Returns the declaration of a type. {@code outer} lists the types that contain it. */
+    /** Returns the declaration of a type. {@code outer} lists the types that contain this type. */
     private static String declaration(JavaType type, List<JavaType> outer) {
         StringJoiner all = new StringJoiner(", ");
         of(type).forEach((name, field) -> all.add("`" + name.replace("`", "``") + "` " + sqlType(field, within(outer, type))

@@ -36,8 +36,8 @@ public final class RowEncoder {
 
     private void apply(Change<?> change, Collector<ProducerRecord<byte[], byte[]>> out) throws IOException {
         byte[] row = ChangeRows.after(change);
-        // Prefer the key in the former row to the change's own key, because the program may have converted the rows and their
-        // key.
+        // Prefer the key in the former row to the change's own key, because the program may have converted the rows and the key
+        // columns.
         byte[] formerKey = keyIn(ChangeRows.before(change));
         if (row == null) {
             if (formerKey != null && change.key() != null && hasOnlyFillers(ChangeRows.before(change), Rows.write(change.key()))) {
@@ -72,7 +72,7 @@ public final class RowEncoder {
                 .allMatch(field -> known.contains(field.getKey()) || FILLER.matcher(field.getValue()).matches());
     }
 
-    /** Returns the key columns of a row, or null if the row is null or lacks one of them. */
+    /** Returns the key columns of a row, or null if the row is null or lacks a key column. */
     private byte[] keyIn(byte[] row) throws IOException {
         Map<String, String> columns = row == null ? Map.of() : Rows.split(row);
         Map<String, String> inAnyCase = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);

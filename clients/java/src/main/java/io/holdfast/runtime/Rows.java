@@ -57,7 +57,7 @@ public final class Rows {
         }
     }
 
-    /** Rejects the numbers 128 to 255 for a byte field. Jackson would read them as negative bytes. */
+    /** Rejects the numbers 128 to 255 for a byte field. Jackson would read these numbers as negative bytes. */
     private static final class SignedBytes extends com.fasterxml.jackson.databind.deser.std.NumberDeserializers.ByteDeserializer {
         SignedBytes(Class<Byte> type, Byte ofNull) {
             super(type, ofNull);

@@ -107,7 +107,7 @@ public final class Session {
         }
     }
 
-    /** Ends {@link #run} in an orderly way. Any thread may call it. */
+    /** Ends {@link #run} in an orderly way. Any thread may call this method. */
     public void stop() {
         stopped.countDown();
         if (connection != null) {

@@ -7,7 +7,7 @@ import java.lang.reflect.*;
 import java.util.*;
 import java.util.stream.Stream;
 
-/** Holds the result of reflection on a class of values: its fields, and how to make an instance. */
+/** Holds the result of reflection on a class of values: the fields, and how to make an instance. */
 public final class Shape {
     private static final Set<Class<?>> SCALARS = Set.of(String.class, Long.class, Integer.class, Short.class, Byte.class, Double.class,
             Float.class, Boolean.class, Character.class, java.math.BigDecimal.class, java.math.BigInteger.class, UUID.class);
@@ -91,7 +91,7 @@ public final class Shape {
 
     /**
      * Makes an instance without running a constructor of the class. The JDK's factory is accessed by reflection, since javac
-     * warns about it.
+     * warns about direct use.
      */
     public Object allocate() throws ReflectiveOperationException {
         if (blank == null) {
@@ -129,9 +129,9 @@ public final class Shape {
     }
 
     /**
-     * Returns the class that a collection or a map has after decoding. That is its own class, unless no program can construct
-     * that class, as with {@code List.of()}, views, anonymous classes and protobuf's lists. Those are decoded as the usual list,
-     * set or map.
+     * Returns the class that a collection or a map has after decoding. Usually the class stays the same. But no program can
+     * construct the classes of {@code List.of()}, views, anonymous classes and protobuf's lists, so such values are decoded as
+     * the usual list, set or map.
      */
     public Class<?> arrivesAs() {
         if (constructor != null && !type.isAnonymousClass() && !type.getName().startsWith("com.google.protobuf.")) {

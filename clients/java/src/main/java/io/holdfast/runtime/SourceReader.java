@@ -70,7 +70,7 @@ final class SourceReader {
                 .setWaitMs(Durations.atLeast(0, "the wait after a page", page.pause())).build();
     }
 
-    /** Encodes a value. Any thread may call it. */
+    /** Encodes a value. Any thread may call this method. */
     byte[] encode(Object value) throws IOException {
         byte[] bytes = type.encode(Objects.requireNonNull(value, "a value of a source is null"));
         Task.checkSize(bytes.length, Task.ROW_BYTES);

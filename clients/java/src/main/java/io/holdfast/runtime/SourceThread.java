@@ -12,9 +12,9 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Runs one instance of a SourceFunction, and cuts its output into pages. A page's cursor is a list that holds the number of
- * instances, followed by the name and the content of each operator state. The checkpoint lock is always taken before {@link
- * #monitor}.
+ * Runs one instance of a SourceFunction, and cuts the function's output into pages. A page's cursor is a list that holds the
+ * number of instances, followed by the name and the content of each operator state. The checkpoint lock is always taken before
+ * {@link #monitor}.
  */
 final class SourceThread implements SourceFunction.SourceContext<Object> {
     private record Emitted(byte[] value, long timestamp) {}
@@ -156,7 +156,7 @@ final class SourceThread implements SourceFunction.SourceContext<Object> {
         }
     }
 
-    /** Passes the function's emitted values to the reader, and returns the cursor after them. */
+    /** Passes the function's emitted values to the reader, and returns the cursor that follows those values. */
     Polled poll(int wanted) throws Exception {
         boolean hasState = function instanceof CheckpointedFunction;
         synchronized (monitor) {

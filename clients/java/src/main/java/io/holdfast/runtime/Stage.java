@@ -53,7 +53,7 @@ public final class Stage<O> implements Collector<O> {
         }
     }
 
-    /** Opens the function. It opens the downstream functions first, because they are needed first. */
+    /** Opens the function. The downstream functions are opened first, because they are needed first. */
     void open() throws Exception {
         for (Target target : targets) {
             if (target.next != null) {

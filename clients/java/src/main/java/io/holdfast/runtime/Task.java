@@ -233,11 +233,12 @@ final class Task {
     }
 
     /**
-     * Asks the node for a list or map that was omitted from the call, or for an entry of it, and waits for the reply (rule S22).
+     * Asks the node for a list or map that was omitted from the call, or for one entry of such a map, and waits for the reply
+     * (rule S22).
      */
     Found read(Read.Builder read) throws IOException {
         answers.accept(Answer.newBuilder().setId(batch.call.getId()).setRead(read).build());
-        // The reply must be taken even after an interrupt, or the next read would get it.
+        // The reply must be taken even after an interrupt, or the next read would get this reply.
         boolean interrupted = false;
         Found reply = null;
         while (reply == null && !abandoned) {

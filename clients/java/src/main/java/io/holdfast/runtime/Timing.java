@@ -8,7 +8,7 @@ import java.util.*;
 
 /**
  * Assigns watermark strategies to sources. A program may assign timestamps anywhere after stateless functions, but only the
- * source generates watermarks. A source can have only one strategy, and its timestamps must be assigned in its own subtasks.
+ * source generates watermarks. A source can have only one strategy, and timestamps must be assigned in the source's own subtasks.
  */
 public final class Timing {
     /** The strategies that a source has been given so far. */
@@ -100,7 +100,7 @@ public final class Timing {
         return copy;
     }
 
-    /** Removes the nodes whose copies have taken their place. */
+    /** Removes the nodes that have been replaced by copies. */
     void prune(List<Node> nodes) {
         for (int i = nodes.size() - 1; i >= 0; i--) {
             if (nodes.get(i).consumers == 0 && copied.contains(nodes.get(i))) {

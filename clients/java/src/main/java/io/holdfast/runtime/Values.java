@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** Copies values, so that two functions never share one that either can change. Immutable values are returned as they are. */
+/** Copies values, so that two functions never share a mutable value. Immutable values are returned as they are. */
 final class Values {
     private interface Copier {
         Object copy(Object value, Values run) throws ReflectiveOperationException;
@@ -40,7 +40,10 @@ final class Values {
         }
     };
 
-    /** Maps each original to its copy so far. The map is null while the value is assumed to be a tree, which is much cheaper. */
+    /**
+     * Maps each original to its copy so far. The map is null while the value is assumed to be a tree, because copying without the
+     * map is much cheaper.
+     */
     private final Map<Object, Object> copies;
     private int depth;
 
@@ -126,7 +129,8 @@ final class Values {
 
     private static Copier fieldCopier(Class<?> type) {
         Shape shape = Shape.of(type);
-        // Transient fields hold caches and connections, except in collections, which often keep their elements there.
+        // Transient fields hold caches and connections, except in collections, which often keep their elements in transient
+        // fields.
         boolean container = Collection.class.isAssignableFrom(type) || Map.class.isAssignableFrom(type);
         Field[] deep = shape.allFields.stream()
                 .filter(field -> (container || shape.fields.contains(field)) && !Shape.isScalar(field.getType())).toArray(Field[]::new);
@@ -246,7 +250,7 @@ final class Values {
         return copy;
     }
 
-    /** Calls the public {@code clone} of a value; returns null if it has none. */
+    /** Calls the public {@code clone} of a value; returns null if there is no such method. */
     private static Object cloneOf(Object value) throws ReflectiveOperationException {
         if (value instanceof HashMap<?, ?> map) {
             return map.clone();

@@ -5,8 +5,9 @@ import java.time.Duration;
 import java.util.function.UnaryOperator;
 
 /**
- * Says how long the values of a state live, by the clock of the nodes. Its setters return copies. However, as in Flink, they
- * modify the builder in place if the variable has the type {@code StateTtlConfig.Builder}, or if the job uses Flink's semantics.
+ * Says how long the values of a state live, by the clock of the nodes. The setters return copies. However, as in Flink, the
+ * setters modify the builder in place if the variable has the type {@code StateTtlConfig.Builder}, or if the job uses Flink's
+ * semantics.
  */
 public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuilder {
     /** Says which accesses restart the time to live of a value. */
@@ -23,7 +24,7 @@ public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuild
         super(declaration, asInFlink);
     }
 
-    /** Returns a builder with the defaults: writing a value renews it, and an expired value is never returned. */
+    /** Returns a builder with the defaults: writing a value restarts its time to live, and an expired value is never returned. */
     public static StateTtlConfig newBuilder(Duration ttl) {
         return new StateTtlConfig(ttl);
     }

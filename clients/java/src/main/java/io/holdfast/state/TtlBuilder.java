@@ -18,12 +18,14 @@ public interface TtlBuilder {
     class Builder {
         /**
          * The settings that result if every call takes effect, even one whose result is not used. Copies of one builder share
-         * them.
+         * these settings.
          */
         final State.Builder asInFlink;
         State declaration;
 
-        /** Creates a builder with the defaults: writing a value renews it, and an expired value is never returned. */
+        /**
+         * Creates a builder with the defaults: writing a value restarts its time to live, and an expired value is never returned.
+         */
         public Builder(Duration ttl) {
             declaration = State.newBuilder().setTtlMs(Durations.positive("a time to live", ttl)).build();
             asInFlink = declaration.toBuilder();
@@ -75,7 +77,7 @@ public interface TtlBuilder {
             return this;
         }
 
-        /** Returns the settings so far. Later calls of this builder do not change them. */
+        /** Returns the settings so far. Later calls of this builder do not change the returned settings. */
         public StateTtlConfig build() {
             synchronized (asInFlink) {
                 return build(asInFlink.clone());

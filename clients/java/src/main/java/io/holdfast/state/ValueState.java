@@ -7,6 +7,6 @@ public interface ValueState<T> extends State {
     /** Returns the value or, if there is none, the descriptor's default or null. */
     T value() throws IOException;
 
-    /** Sets the value. Null clears it. */
+    /** Sets the value. Passing null clears the state. */
     void update(T value) throws IOException;
 }

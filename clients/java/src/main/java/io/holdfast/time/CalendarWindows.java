@@ -2,7 +2,7 @@ package io.holdfast.time;
 
 import java.time.Duration;
 
-/** A window for each week, month, quarter or year, by event time. {@link WindowAssigner#in} gives them a time zone. */
+/** A window for each week, month, quarter or year, by event time. {@link WindowAssigner#in} gives the windows a time zone. */
 public interface CalendarWindows {
     /** Weeks begin on Monday, and quarters in January, April, July and October. */
     enum Unit { WEEK, MONTH, QUARTER, YEAR }

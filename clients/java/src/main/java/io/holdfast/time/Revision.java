@@ -5,11 +5,12 @@ import io.holdfast.runtime.Stage;
 import java.util.List;
 
 /**
- * Marks a window's result that replaces an earlier one. The clock or idleness had closed the window, and then more of its records
- * arrived without being out of order. A job in strict time has no revisions. docs/time.md explains them.
+ * Marks a window's result that replaces an earlier one. A revision happens when the clock or idleness has closed a window, and
+ * more records then arrive for that window without being out of order. A job in strict time has no revisions. docs/time.md
+ * explains revisions.
  *
- * @param replaces for a session, the sessions whose results it replaces. It is empty for other windows, whose revisions
- *     replace their own earlier result
+ * @param replaces for a session, the sessions whose results the revision replaces. The list is empty for other windows, where
+ *     a revision replaces the earlier result of the same window
  */
 public record Revision(List<TimeWindow> replaces) {
     /**

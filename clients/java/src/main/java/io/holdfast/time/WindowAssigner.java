@@ -42,7 +42,7 @@ public record WindowAssigner(io.holdfast.simple.v1.WindowAssigner toProto) {
 
     /**
      * Returns the windows in the form that the nodes accept. A zone with a fixed UTC offset becomes a window offset. For windows
-     * of months, it becomes a zone name such as UTC+08:00 instead.
+     * of months, such a zone becomes a zone name such as UTC+08:00 instead.
      */
     @Override
     public io.holdfast.simple.v1.WindowAssigner toProto() {

@@ -11,8 +11,8 @@ import org.apache.avro.specific.SpecificData;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
- * Avro records in Avro's single-object encoding, which names the writer's schema by its fingerprint. To read what an
- * earlier version of the program wrote, pass the schemas of that version too. Needs {@code org.apache.avro:avro}.
+ * Avro records in Avro's single-object encoding, which identifies the writer's schema by a fingerprint. To read what an earlier
+ * version of the program wrote, pass the schemas of that version too. Needs {@code org.apache.avro:avro}.
  */
 public final class Avro {
     private Avro() {}

@@ -19,8 +19,8 @@ import java.util.stream.Stream;
 
 /**
  * A JSON encoding that records the class of every part of a value, and ignores Jackson's annotations. Null, strings, booleans,
- * longs, doubles and int fields are written as they are. Anything else is an array: the name of the class, then its content or a
- * list of its elements, then an object with its fields.
+ * longs, doubles and int fields are written as they are. Anything else is an array: the name of the class, then the value's
+ * content or a list of its elements, then an object with the value's fields.
  */
 final class Exact {
     /** How a class is written as a string, and read back. */
@@ -137,7 +137,7 @@ final class Exact {
         } else if (value instanceof Map.Entry<?, ?> && Shape.of(type).ofJdk) {
             type = AbstractMap.SimpleEntry.class;
         }
-        // EnumSet and EnumMap have no constructor without arguments, but their first element tells their type.
+        // EnumSet and EnumMap have no constructor without arguments, but the first element reveals the enum type.
         boolean ofEnums = (value instanceof EnumSet<?> || value instanceof EnumMap<?, ?>) && !partsOf(value).isEmpty();
         if (ofEnums) {
             return value instanceof EnumSet<?> ? EnumSet.class : EnumMap.class;
@@ -178,7 +178,7 @@ final class Exact {
         out.writeEndObject();
     }
 
-    /** Returns the name of a field. A field that a subclass hides is qualified with its class. */
+    /** Returns the name of a field. A field that a subclass hides is qualified with the declaring class. */
     private static String nameOf(Field field, List<Field> all) {
         for (Field other : all) {
             if (other.getName().equals(field.getName())) {

@@ -152,7 +152,7 @@ final class Json {
 
     /**
      * Writes a value in the {@link Exact} encoding. For an object, the plain JSON fields are appended too, so that other
-     * languages and older releases still find them.
+     * languages and older releases still find those fields.
      */
     private static byte[] marked(Object value, byte[] json) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -173,7 +173,8 @@ final class Json {
     }
 
     /**
-     * Returns the type of a generic class with these arguments. If JSON cannot hold one of them, the values are tagged instead.
+     * Returns the type of a generic class with these arguments. If JSON cannot hold one of the arguments, the values are tagged
+     * instead.
      */
     static <T> TypeInformation<T> of(Class<?> generic, TypeInformation<?>... arguments) {
         if (Arrays.stream(arguments).anyMatch(argument -> argument.javaType == null)) {

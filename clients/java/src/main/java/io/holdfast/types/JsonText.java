@@ -24,8 +24,8 @@ final class JsonText {
     private static final VarHandle WORD = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
     private static final long EACH = 0x0101010101010101L;
     /**
-     * Limits on the nesting depth, and on the size of names and strings. JSON that exceeds them is left to Jackson, whose own
-     * limits are far higher.
+     * Limits on the nesting depth, and on the size of names and strings. JSON that exceeds these limits is left to Jackson, whose
+     * own limits are far higher.
      */
     private static final int DEPTH = 32;
     private static final int NAME_BYTES = 256;
@@ -136,7 +136,7 @@ final class JsonText {
         return false;
     }
 
-    /** Reads a long. The code that reads the next token rejects a fraction or an exponent after it. */
+    /** Reads a long. The code that reads the next token rejects any fraction or exponent that follows. */
     long readLong() {
         boolean negative = take('-');
         digits = 0;

@@ -23,7 +23,7 @@ final class Loss extends IOException {
         this.field = field;
     }
 
-    /** Returns this loss with the field in which it was found. If fields are nested, the innermost one is reported. */
+    /** Returns this loss with the field in which the loss was found. If fields are nested, the innermost field is reported. */
     Loss in(Field outer) {
         return field != null ? this : new Loss(what, outer);
     }
@@ -39,13 +39,13 @@ final class Loss extends IOException {
                 : "Make the field transient, or give the type an encoding with TypeInformation.of(encoder, decoder)"));
     }
 
-    /** Compares the classes and fields of a value with those of its decoded copy. Returns null if nothing was lost. */
+    /** Compares the classes and fields of a value and of its decoded copy. Returns null if nothing was lost. */
     static Loss between(Object sent, Object arrived) {
         return new Comparison().of(sent, arrived, 0);
     }
 
     private static final class Comparison {
-        /** The objects seen so far. It is null until the value is nested so deeply that it may be cyclic. */
+        /** The objects seen so far. The set is null until the value is nested so deeply that it may be cyclic. */
         private Set<Object> seen;
 
         Loss of(Object sent, Object arrived, int depth) {

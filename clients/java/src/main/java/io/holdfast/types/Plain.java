@@ -87,7 +87,7 @@ final class Plain {
                 && shape.fields.stream().map(Field::getName).distinct().count() == shape.fields.size();
     }
 
-    /** Returns the type of a field, with the type arguments of its owner. */
+    /** Returns the type of a field, resolved with the type arguments of {@code owner}. */
     static JavaType typeOf(Field field, JavaType owner) {
         return Json.MAPPER.getTypeFactory().resolveMemberType(field.getGenericType(),
                 owner.findSuperType(field.getDeclaringClass()).getBindings());

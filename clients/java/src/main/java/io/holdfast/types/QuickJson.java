@@ -20,9 +20,9 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /**
- * Reads and writes the most common JSON in a fraction of Jackson's time, with the same results: records and classes without
- * annotations, whose fields are numbers, texts, enums, arrays, lists or such classes. It gives up on anything else, so all errors
- * come from Jackson.
+ * Reads and writes the most common JSON in a fraction of Jackson's time, with the same results. It handles records and classes
+ * without annotations, whose fields are numbers, texts, enums, arrays, lists or such classes. It gives up on anything else, so
+ * all errors come from Jackson.
  */
 final class QuickJson {
     /** Reads and writes the non-null values of a type. */
@@ -40,7 +40,9 @@ final class QuickJson {
         }
     }
 
-    /** A field, with its name in quotes. A field of a record has no setter; {@code index} is its position in the record. */
+    /**
+     * A field, with its name in quotes. A field of a record has no setter; {@code index} is the field's position in the record.
+     */
     private record Member(byte[] name, Codec codec, boolean primitive, MethodHandle getter, MethodHandle setter, int index) {}
 
     private static final Codec LONG = new Codec(JsonText::readLong, (out, value) -> out.writeLong((Long) value));
@@ -158,7 +160,7 @@ final class QuickJson {
         });
     }
 
-    /** Returns the codec of an object. Jackson determines its members and their order. */
+    /** Returns the codec of an object. Jackson determines the object's members and their order. */
     private static Codec ofObject(JavaType declared, int nesting) throws ReflectiveOperationException, JsonMappingException {
         Class<?> type = declared.getRawClass();
         Shape shape = Shape.of(type);
@@ -231,8 +233,8 @@ final class QuickJson {
         }
 
         /**
-         * Consumes the name of a member, and returns its index or -1. Members usually come in order, so the search starts with
-         * the next one.
+         * Consumes the name of a member, and returns the member's index or -1. Members usually come in order, so the search
+         * starts with member {@code next}.
          */
         private int find(JsonText in, int next) {
             for (int i = next; i < next + members.length; i++) {

@@ -17,7 +17,7 @@ public final class TypeInformation<T> {
         byte[] encode(T value) throws IOException;
     }
 
-    /** Decodes a value from a range of bytes, and keeps no reference to them. */
+    /** Decodes a value from a range of bytes, and keeps no reference to the bytes. */
     public interface Decoder<T> {
         T decode(byte[] data, int offset, int length) throws IOException;
     }
@@ -123,7 +123,7 @@ public final class TypeInformation<T> {
         return name;
     }
 
-    /** Returns the Java type that JSON is read as, or null for an encoding that is not JSON and cannot be part of it. */
+    /** Returns the Java type that JSON is read as, or null for an encoding that is not JSON and cannot be nested in JSON. */
     public Type getJavaType() {
         return javaType;
     }
@@ -167,8 +167,8 @@ public final class TypeInformation<T> {
 
     /**
      * Returns the encoding that a job uses between its steps and in its state. Where plain JSON would lose the class or the
-     * content of a part of the value, this encoding adds the missing information. Use it only for bytes that your job has
-     * written.
+     * content of a part of the value, this encoding adds the missing information. Use this encoding only for bytes that your job
+     * has written.
      */
     public TypeInformation<T> asExact() {
         if (exact == null) {

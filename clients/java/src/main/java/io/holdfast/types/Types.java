@@ -29,7 +29,9 @@ public final class Types {
     public static final TypeInformation<Double> DOUBLE = fraction(Double.class, Double::longBitsToDouble);
     /** Stored as float64. */
     public static final TypeInformation<Float> FLOAT = fraction(Float.class, bits -> (float) Double.longBitsToDouble(bits));
-    /** Any value, with its class. Streams have this type unless {@code returns} names another. Only Java reads it. */
+    /**
+     * Any value, with its class. Streams have this type unless {@code returns} names another. Only Java can read this encoding.
+     */
     public static final TypeInformation<Object> ANY = new TypeInformation<>("bytes", null, value -> Tagged.encode(value, Form.EXACT),
             Tagged::decode, Tagged::encode, Tagged::decode, Tagged::copy);
 
