@@ -29,8 +29,7 @@ type Key struct {
 	Scope Scope
 	// Type is text, bool, number, decimal, duration or size.
 	Type string
-	// Default is written in the key's own syntax. Derived describes in words the value that applies instead when the key is not
-	// set.
+	// Default is the value of an unset key, in the key's own syntax. If the default is computed, Derived describes it in words.
 	Default, Derived string
 	// Values lists the allowed words. If Values is nil, any text is allowed.
 	Values []Word

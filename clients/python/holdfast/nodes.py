@@ -180,7 +180,7 @@ def _local(content: Any, tls: Tls) -> Nodes:
     addresses, directory = content.get("addresses"), content.get("dir", "")
     fields = [content.get(f"tls_{name}", "") for name in ("ca", "cert", "key", "server_name")]
     if not isinstance(addresses, list) or not all(isinstance(text, str) for text in (directory, *fields, *addresses)):
-        raise ValueError("a field is missing or has another type")
+        raise ValueError("a required field is missing or has the wrong type")
     if not addresses or not os.path.isabs(directory):
         raise ValueError("the file must have the absolute directory and the addresses of a cluster")
     if elsewhere := [address for address in check(addresses) if not _is_loopback(address)]:

@@ -28,7 +28,7 @@ const (
 	// sweepPerBatch and sweepPerOp are how many entries the walk examines for each batch and for each operation in the batch.
 	sweepPerBatch = 64
 	sweepPerOp    = 1
-	// sweepSlice is the number of entries examined by a step that no batch triggered.
+	// sweepSlice is the number of entries that a sweep step examines when it runs between batches, on its own.
 	sweepSlice = 1 << 12
 	// longestRest is the maximum pause between two rounds of removing expired entries.
 	longestRest = 6 * time.Hour
