@@ -103,7 +103,7 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 			numbers(env, "s")
 			env.SetRestartStrategy(ExponentialDelayRestart(ExponentialDelay{MaxBackoff: -time.Second, BackoffMultiplier: 1}))
 		}},
-		{"name with a slash", `the job cannot run: the job name "a/b" must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space`, func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.job.JobName = "a/b" }},
+		{"name with a slash", `the job cannot run: the job name "a/b" must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, and must not start with a dot or a space`, func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.job.JobName = "a/b" }},
 		{"concurrent checkpoints", "must be 1, got 2: a subtask takes only one checkpoint at a time", func(env *StreamExecutionEnvironment) {
 			numbers(env, "s")
 			env.SetMaxConcurrentCheckpoints(2)

@@ -75,7 +75,7 @@ func keyTypeChanges(t *testing.T, backend string, parallelism int) {
 	i := slices.IndexFunc(after.Generations, func(g *holdfastv1.Generation) bool { return g.Number == 2 })
 	refused := c.MustDescribe(after.Generations[i].JobId)
 	if !slices.ContainsFunc(refused.Exceptions, func(e *holdfastv1.ExceptionRecord) bool {
-		return strings.Contains(e.Error.GetMessage(), "operator counter: TypeError: a key is int, and the state has str as keys")
+		return strings.Contains(e.Error.GetMessage(), "operator counter: TypeError: a key is int, but the stored keys are str")
 	}) {
 		t.Errorf("the new version failed with %v", refused.Exceptions)
 	}

@@ -91,7 +91,7 @@ func TestMain_BadInput(t *testing.T) {
 		{"verify file:///sp/short", exit.Failure, "holdfast: the node stopped answering before it had read every file of file:///sp/short\n"},
 		{"diff file:///sp/a", exit.Usage, "holdfast: `holdfast diff` needs PATH1 PATH2; see `holdfast diff --help`\n"},
 		{"diff file:///sp/a file:///sp/b --key-type uuid", exit.Usage, "holdfast: --key-type must be string, int64, float64, bool, json or bytes, got \"uuid\"; see `holdfast diff --help`\n"},
-		{"diff file:///sp/a file:///sp/b --state other", exit.NotFound, "holdfast: neither snapshot has such a state; `holdfast diff` without --uid and --state compares all\n"},
+		{"diff file:///sp/a file:///sp/b --state other", exit.NotFound, "holdfast: neither snapshot has such a state; `holdfast diff` without --uid and --state compares all states\n"},
 		{"diff file:///sp/a file:///sp/groups", exit.Refused, "holdfast: state mapper/counters has 128 key groups in one snapshot and 64 in the other, so its keys cannot be compared in order\n"},
 		{"diff file:///sp/a file:///sp/torn", exit.Failure, "holdfast: RESTORE_FAILED: chk-7/f1 is truncated\n"},
 		{"diff file:///sp/a file:///sp/b", exit.Failure, ""},

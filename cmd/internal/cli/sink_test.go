@@ -105,7 +105,7 @@ func TestSinks_Commands(t *testing.T) {
 		{"sink resolve sinks out/1 --published", exit.OK, "new/out/1: 1 units with 4 records count as published\n", ""},
 		{"sink resolve sinks new/out/1 --not-published", exit.OK, "new/out/1: 1 units with 4 records are being published\n", ""},
 		{"sink resolve sinks --all --published -o json", exit.OK, `"decision": "PUBLISHED"`, ""},
-		{"sink resolve sinks out/0 --published", exit.Usage, "", "has several sinks out/0"},
+		{"sink resolve sinks out/0 --published", exit.Usage, "", "has several sinks named out/0"},
 		{"sink resolve sinks out/7 --published", exit.NotFound, "", "has no unfinished sink out/7"},
 		{"sink resolve sinks old/out/0 --published", exit.Refused, "", "JOB_STATE: the sink asks nobody"},
 		{"sink resolve counts --all --published", exit.Refused, "", "no sink of counts needs a decision"},
