@@ -68,7 +68,7 @@ func TestOpen_BadDirectories(t *testing.T) {
 		{"node.json empty", cutFile("node.json", 0), damage + "read DIR/node.json: unexpected end of JSON input: " + newMember, ErrDataDirCorrupt},
 		{"node.json of garbage", put("node.json", "garbage"), damage + "read DIR/node.json: invalid character 'g' looking for beginning of value: " + newMember, ErrDataDirCorrupt},
 		{"node.json without a node", put("node.json", "{}"), damage + "DIR/node.json names no node: " + newMember, ErrDataDirCorrupt},
-		{"no node.json", drop("node.json"), damage + "DIR/raft.db is there but node.json is missing: " + newMember, ErrDataDirCorrupt},
+		{"no node.json", drop("node.json"), damage + "DIR/raft.db exists, but node.json is missing: " + newMember, ErrDataDirCorrupt},
 		{"no raft.db", drop("raft.db"), damage + "the log store of node # is gone, including the votes that the node has cast: " + newMember, ErrDataDirCorrupt},
 		{"raft.db empty", cutFile("raft.db", 0), damage + "the log store of node # is gone, including the votes that the node has cast: " + newMember, ErrDataDirCorrupt},
 		{"raft.db cut within its first page", cutFile("raft.db", 100), damage + "open log store DIR/raft.db: the file is not a complete database: it is truncated: it has 100 bytes, but its pages take #: " + newMember, ErrDataDirCorrupt},

@@ -244,16 +244,16 @@ func TestBootstrap_ContradictionsAreTold(t *testing.T) {
 		{"another address in a list", func(nodes []*testNode) {
 			nodes[2].cfg.InitialCluster[1].Address = "127.0.0.1:1"
 		}, []string{
-			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n1=ADDR1,n2=127.0.0.1:1,n3=ADDR3], n1 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
-			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n1=ADDR1,n2=127.0.0.1:1,n3=ADDR3], n2 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
-			"raftstore: initial member lists disagree: n1 at ADDR1 was started with [n1=ADDR1,n2=ADDR2,n3=ADDR3], n3 (this node) with [n1=ADDR1,n2=127.0.0.1:1,n3=ADDR3]" + lists,
+			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n1=ADDR1,n2=127.0.0.1:1,n3=ADDR3], but n1 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
+			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n1=ADDR1,n2=127.0.0.1:1,n3=ADDR3], but n2 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
+			"raftstore: initial member lists disagree: n1 at ADDR1 was started with [n1=ADDR1,n2=ADDR2,n3=ADDR3], but n3 (this node) with [n1=ADDR1,n2=127.0.0.1:1,n3=ADDR3]" + lists,
 		}, ErrInitialClusterMismatch},
 		{"a shorter list", func(nodes []*testNode) {
 			nodes[2].cfg.InitialCluster = nodes[2].cfg.InitialCluster[1:]
 		}, []string{
-			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n2=ADDR2,n3=ADDR3], n1 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
-			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n2=ADDR2,n3=ADDR3], n2 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
-			"raftstore: initial member lists disagree: n2 at ADDR2 was started with [n1=ADDR1,n2=ADDR2,n3=ADDR3], n3 (this node) with [n2=ADDR2,n3=ADDR3]" + lists,
+			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n2=ADDR2,n3=ADDR3], but n1 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
+			"raftstore: initial member lists disagree: n3 at ADDR3 was started with [n2=ADDR2,n3=ADDR3], but n2 (this node) with [n1=ADDR1,n2=ADDR2,n3=ADDR3]" + lists,
+			"raftstore: initial member lists disagree: n2 at ADDR2 was started with [n1=ADDR1,n2=ADDR2,n3=ADDR3], but n3 (this node) with [n2=ADDR2,n3=ADDR3]" + lists,
 		}, ErrInitialClusterMismatch},
 		{"two nodes of one name", func(nodes []*testNode) {
 			// It listens where n2 should, and calls itself n1.
@@ -326,7 +326,7 @@ func TestBootstrap_DirectoryOfAnotherCluster(t *testing.T) {
 	stranger.cfg.InitialCluster = list
 	err := stranger.tryStart(t.Context())
 	want := "raftstore: belongs to another cluster: the data directory " + stranger.cfg.DataDir + " belongs to cluster " + cluster + ", but home at " + home.Address() +
-		", which is in initial-cluster, belongs to cluster " + home.ClusterID() + ": give this node its own directory; to make it a member of that cluster, start it with --join on an empty one and add it"
+		", which is in initial-cluster, belongs to cluster " + home.ClusterID() + ": give this node its own directory; to make it a member of that cluster, start it with --join on an empty directory, and add it"
 	if err == nil || err.Error() != want || !errors.Is(err, ErrWrongCluster) {
 		t.Fatalf("got  %v\nwant %s", err, want)
 	}

@@ -273,7 +273,7 @@ func TestPeerTLS_Start(t *testing.T) {
 		files tlsfiles.Files
 		want  string
 	}{
-		{files, "tls.peer.cert-file: " + files.Cert.Name + ": the certificate has the DNS names [n2.node.holdfast] and not n1.node.holdfast, so it does not belong to the node n1"},
+		{files, "tls.peer.cert-file: " + files.Cert.Name + ": the certificate has the DNS names [n2.node.holdfast] instead of n1.node.holdfast, so it does not belong to the node n1"},
 		{without(func(f *tlsfiles.Files) { f.Key.Name = "" }), "tls.peer.key-file: it is not set, and tls.peer.cert-file is " + files.Cert.Name + ", which needs its key"},
 		{without(func(f *tlsfiles.Files) { f.CA.Name = "" }), "tls.peer.ca-file: it is not set, and tls.peer.cert-file is " + files.Cert.Name + ": nodes always show each other certificates"},
 		{without(func(f *tlsfiles.Files) { f.Cert.Name, f.Key.Name = "", "" }), "tls.peer.cert-file: it is not set, and tls.peer.ca-file is " + files.CA.Name + ": nodes always show each other certificates"},

@@ -32,7 +32,7 @@ func TestPlans_AreRefusedWithTheCause(t *testing.T) {
 		{``, "the plan has 0 steps"},
 		{strings.Repeat(source, 1001), "the plan has 1001 steps"},
 		{`steps {}`, `step 0 ("step-0"): this node does not know the kind`},
-		{`steps { uid: "f" inputs { step: 0 } function {} }`, `step 0 ("f"): it takes output 0 of step 0`},
+		{`steps { uid: "f" inputs { step: 0 } function {} }`, `step 0 ("f"): its input is output 0 of step 0`},
 		{`steps { given_source { records { count: 4000000000 } } }`, "have no values"},
 		{`steps { given_source { records { count: 1 values { lengths: 5 } } } }`, "the lengths of the column values add up to 5"},
 		{`steps { kafka_source { ` + kafka + ` start { mode: "soon" } } }`, `specific-offsets, got "soon"`},

@@ -216,7 +216,7 @@ func TestCheck_Table(t *testing.T) {
 		{"uid twice", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { m.Operators = append(m.Operators, first(m)) }, "operator source is there twice"},
 		{"max parallelism not resolved", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Operator.MaxParallelism = 0 }, "max parallelism is 0"},
 		{"parallelism", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Operator.Parallelism = 32769 }, "parallelism is 32769"},
-		{"key groups twice", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].KeyGroupStart = 63 }, "key group 63 belongs to subtask 1 and to another"},
+		{"key groups twice", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].KeyGroupStart = 63 }, "key group 63 belongs to subtask 1 and also to another subtask"},
 		{"key groups beyond", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].KeyGroupEnd = 129 }, "which are not a valid range of 128 groups"},
 		{"subtask twice", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].Index = 0 }, "subtask 0 is there twice"},
 		{"no format", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].Snapshots[0].Format = "" }, "has no format"},
