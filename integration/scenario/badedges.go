@@ -32,7 +32,7 @@ func badEdges() map[string]struct {
 		"an input that never came":  {false, processed(3), failure{reason: violation, outcome: "final", metadata: []string{"rule"}}},
 		"positions without splits": {false, func(s *rawSlot) {
 			s.send(up(&holdfastv1.CheckpointReady{FencingToken: s.assign.FencingToken, Seq: 1, CheckpointId: 1, Positions: []*holdfastv1.Position{{Topic: "t"}}}))
-		}, violates("14.5", "CheckpointReady: 1 positions, but the chain has no splits: its records come from other subtasks")},
+		}, violates("14.5", "CheckpointReady: there are 1 positions, but the chain has no splits: its records come from other subtasks")},
 		"a Ready without BarrierPassed": {true, func(s *rawSlot) {
 			s.send(up(&holdfastv1.CheckpointReady{FencingToken: s.assign.FencingToken, Seq: 1, CheckpointId: 1, Positions: []*holdfastv1.Position{{Topic: "t", Partition: s.assign.SubtaskIndex}}}))
 		}, violates("12.2", "CheckpointReady for checkpoint 1 without BarrierPassed for it, so the node cannot tell which output is before the cut")},
