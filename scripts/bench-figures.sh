@@ -34,14 +34,14 @@ nexmark=(
   'nodes,nodes-released/idle/2000000/3'
   'loop,go,flink,java/heap/4000000/3'
   'go,flink,java/last:rocksdb/2000000/3'
-  'go,flink/sliding:even,join:even,interval,table,top/2000000/1'
+  'go,flink/sliding:even,join:even,interval,as-of,top/2000000/1'
   'go,flink/map:large,join:large/400000/1'
   'typescript/five/400000/1'
 )
 python=(
   'python-released,python,bytewax/five/400000/3'
   'python,quix/five/100000/1'
-  'python/interval,left-interval,table/100000/1'
+  'python/interval,left-interval,as-of/100000/1'
 )
 for name in "${@:-${order[@]}}"; do
   if [[ $name == nexmark || $name == nexmark-python ]]; then

@@ -302,7 +302,7 @@ func (q *queue) next() (*holdfastv1.Input, *watermark.Mark) {
 	return nil, nil
 }
 
-// atEnd reports whether the client must now be told that its input has ended.
+// atEnd reports whether it is time to notify the client of the end of its input.
 func (q *queue) atEnd() bool { return q.last == 0 && q.ends == len(q.inlets) }
 
 // giveLast builds the input that marks the end of the records. The caller holds mu.

@@ -37,7 +37,7 @@ type OffsetsInitializer struct {
 	reset     OffsetResetStrategy
 }
 
-// mode is a way to choose offsets. Its values are those of Flink's scan.startup.mode.
+// mode is a way to choose offsets. It has the same values as Flink's scan.startup.mode.
 type mode string
 
 const (

@@ -157,7 +157,7 @@ public class DataStream<T> {
 
     /** Sets the event time and watermarks of the source, using the Flink 1 API. */
     public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(BoundedOutOfOrdernessTimestampExtractor<T> extractor) {
-        // A strategy keeps the watermark one extra millisecond behind and an extractor does not, so subtract that millisecond.
+        // A strategy's watermark lags one millisecond more than an extractor's watermark, so subtract that millisecond.
         Duration bound = Duration.ofMillis(Math.max(extractor.getMaxOutOfOrdernessInMillis() - 1, 0));
         return assignTimestampsAndWatermarks(WatermarkStrategy.<T>forBoundedOutOfOrderness(bound)
                 .withTimestampAssigner((value, recordTime) -> extractor.extractTimestamp(value)));
