@@ -1,19 +1,29 @@
 // Package jsoncodec reads and writes JSON with the same results as encoding/json, but several times faster.
 //
-// The work is done by github.com/goccy/go-json. encoding/json takes over in the few cases in which that library is known to differ,
-// and whenever the library reports an error. Every error therefore comes from encoding/json, and has the type that programs expect.
+// Except for flat structs, the work is done by github.com/goccy/go-json. encoding/json takes over in the few cases in which that library
+// is known to differ, and whenever the library reports an error. Every error therefore comes from encoding/json, and has the
+// type that programs expect.
 package jsoncodec
 
 import (
 	"bytes"
 	"encoding/json"
+	"unsafe"
 
 	fast "github.com/goccy/go-json"
 )
 
 // Decode returns the value that json.Unmarshal would decode from b. The value shares no memory with b.
 func Decode[T any](b []byte) (v T, err error) {
-	switch t := traitsOf[T](); {
+	t := traitsOf[T]()
+	if t.flat.tryDecode(b, unsafe.Pointer(&v)) {
+		return v, nil
+	}
+	return decodeAny[T](t, b)
+}
+
+func decodeAny[T any](t *traits, b []byte) (v T, err error) {
+	switch {
 	case t.quoted || t.bytes && bytes.Contains(b, []byte("null")):
 	case t.methods:
 		if v, err := decodeOnHeap[T](b, fast.Unmarshal); err == nil {
@@ -32,7 +42,11 @@ func decodeOnHeap[T any](b []byte, unmarshal func([]byte, any) error) (v T, err 
 
 // Append appends the bytes that json.Marshal returns for a pointer to v. With a pointer, the methods of *T apply too.
 func Append[T any](dst []byte, v T) ([]byte, error) {
-	switch t := traitsOf[T](); {
+	t := traitsOf[T]()
+	if out, ok := t.flat.tryEncode(dst, unsafe.Pointer(&v), nil); ok {
+		return out, nil
+	}
+	switch {
 	case t.float32 || t.quoted:
 	case t.methods:
 		if out, err := appendOnHeap(dst, v, fast.Marshal); err == nil {

@@ -88,6 +88,8 @@ func sameForObjects(t failer, text []byte) {
 	same[everything](t, text)
 	same[rare](t, text)
 	same[quoted](t, text)
+	same[sparseRow](t, text)
+	sameIfFlat(t, text)
 }
 
 func sameForAllTypes(t failer, text []byte) {

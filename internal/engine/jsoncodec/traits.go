@@ -7,10 +7,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // `traits` records the properties of a type that determine how its values are decoded and encoded.
 type traits struct {
+	of reflect.Type
+	// `flat` is nil unless the type is a flat struct.
+	flat *flatStruct
 	// `methods` is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of the
 	// receiver, so the value must stay in place.
 	methods bool
@@ -27,17 +31,28 @@ type traits struct {
 	encoders sync.Pool
 }
 
-var knownTraits sync.Map // reflect.Type to *traits
+var (
+	knownTraits sync.Map // reflect.Type to *traits
+	// recentTraits is a cache of knownTraits, by the address of a type. Hashing a type takes as long as decoding a field.
+	recentTraits [251]atomic.Pointer[traits]
+)
 
 func traitsOf[T any]() *traits {
 	typ := reflect.TypeFor[T]()
-	if t, found := knownTraits.Load(typ); found {
-		return t.(*traits)
+	recent := &recentTraits[reflect.ValueOf(typ).Pointer()%uintptr(len(recentTraits))]
+	if t := recent.Load(); t != nil && t.of == typ {
+		return t
 	}
-	t := new(traits)
-	t.add(typ, map[reflect.Type]bool{})
-	knownTraits.Store(typ, t)
-	return t
+	known, found := knownTraits.Load(typ)
+	if !found {
+		t := &traits{of: typ, flat: newFlat(typ)}
+		t.add(typ, map[reflect.Type]bool{})
+		known, _ = knownTraits.LoadOrStore(typ, t)
+	}
+	if recent.Load() == nil {
+		recent.Store(known.(*traits))
+	}
+	return known.(*traits)
 }
 
 func (t *traits) add(typ reflect.Type, seen map[reflect.Type]bool) {

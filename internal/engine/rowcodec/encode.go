@@ -6,17 +6,14 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/holdfast-io/holdfast/internal/engine/jsoncodec"
 )
 
 // Append encodes v as a row and appends it to dst.
 func Append[T any](dst []byte, v T) ([]byte, error) {
-	if s := flatOf(reflect.TypeFor[T]()); s != nil {
-		if out, ok := s.encode(dst, unsafe.Pointer(&v)); ok {
-			return out, nil
-		}
+	if out, ok := jsoncodec.AppendFlat(dst, v, appendMarked); ok {
+		return out, nil
 	}
 	if !contentsOf(reflect.TypeFor[T]()).special || !holdsSpecial(reflect.ValueOf(new(v)), 0) {
 		if out, err := jsoncodec.Append(dst, v); err == nil {

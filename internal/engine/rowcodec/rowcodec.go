@@ -1,7 +1,7 @@
 // Package rowcodec maps the rows of connectors to Go values. A row is JSON in which decimals, NaN and the infinities are text.
 //
-// Package jsoncodec does most of the work, except for flat structs. This package walks a value itself only if jsoncodec rejects the
-// value, or if the value's row encoding differs from its JSON.
+// Package jsoncodec does most of the work. This package walks a value itself only if jsoncodec rejects the value, or if the
+// value's row encoding differs from its JSON.
 package rowcodec
 
 import (
@@ -14,16 +14,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unsafe"
 
 	"github.com/holdfast-io/holdfast/internal/engine/jsoncodec"
 )
 
 // Decode decodes a row into a T. In a map[string]any, numbers become json.Number, so that they lose no digits.
 func Decode[T any](row []byte) (T, error) {
-	var flat T
-	if s := flatOf(reflect.TypeFor[T]()); s != nil && s.decode(row, unsafe.Pointer(&flat)) {
-		return flat, nil
+	if v, ok := jsoncodec.DecodeFlat[T](row); ok {
+		return v, nil
 	}
 	if _, untyped := any((*T)(nil)).(*map[string]any); !untyped && !contentsOf(reflect.TypeFor[T]()).sqlNull {
 		if v, err := jsoncodec.Decode[T](row); err == nil {

@@ -1,4 +1,4 @@
-package rowcodec
+package jsoncodec
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 	"unsafe"
@@ -27,7 +28,7 @@ const flatSample = `{"a":-120,"b":"größe","C":-0.25,"D":true,"E":"","F":7,"G":
 // agrees fails if the flat decoder takes a row of which encoding/json makes something else. It reports whether the row was taken.
 func agrees(t *testing.T, row []byte) bool {
 	var got, want flatRow
-	if !flatOf(reflect.TypeFor[flatRow]()).decode(row, unsafe.Pointer(&got)) {
+	if !traitsOf[flatRow]().flat.decode(row, unsafe.Pointer(&got)) {
 		return false
 	}
 	if err := json.Unmarshal(row, &want); err != nil || fmt.Sprintf("%#v", got) != fmt.Sprintf("%#v", want) {
@@ -67,7 +68,7 @@ func TestAppend_AgreesWithEncodingJSON(t *testing.T) {
 			E: pick(r, "", "größe", "a\u2028", "\xff"), F: int32(r.Uint32()), G: pick[json.Number](r, "", "12.50", "-0", "1e3", "01", "1."),
 			H: time.Date(pick(r, 1, 2026, 10_000), 3, 29, 1, 30, 0, r.IntN(3)*1e6, pick(r, time.UTC, time.FixedZone("", 3600))),
 		}
-		got, ok := flatOf(reflect.TypeFor[flatRow]()).encode(nil, unsafe.Pointer(&v))
+		got, ok := traitsOf[flatRow]().flat.encode(nil, unsafe.Pointer(&v), nil)
 		if want, err := json.Marshal(v); ok && string(got) != string(want) {
 			t.Fatalf("got %s, but encoding/json gives %s, %v", got, want, err)
 		}
@@ -77,30 +78,6 @@ func TestAppend_AgreesWithEncodingJSON(t *testing.T) {
 	}
 	if got, err := Append(nil, sparse{}); string(got) != "{}" {
 		t.Errorf("an empty optional field gave %s, %v", got, err)
-	}
-}
-
-func TestAppend_KeepsTheOptionsOfFieldsBesideBytes(t *testing.T) {
-	type inner struct {
-		Hidden int `json:"outer"`
-	}
-	type options struct {
-		inner
-		Data   []byte
-		Outer  int         `json:"outer"`
-		Empty  []int       `json:",omitempty"`
-		Struct struct{}    `json:",omitempty"`
-		Kept   []int       `json:",omitzero"`
-		At     time.Time   `json:",omitzero"`
-		Int    *int64      `json:",string"`
-		Nil    *int64      `json:",string"`
-		Text   string      `json:",string"`
-		Number json.Number `json:",string"`
-	}
-	v := options{Data: []byte{}, Empty: []int{}, Kept: []int{}, At: time.Time{}.In(time.FixedZone("", 60)), Int: new(int64(7)), Text: "a", Number: "1.5"}
-	got, err := Append(nil, v)
-	if want, _ := json.Marshal(v); string(got) != string(want) {
-		t.Errorf("got %s, %v, but encoding/json gives %s", got, err, want)
 	}
 }
 
@@ -118,12 +95,74 @@ func TestDecode_AllocatesOnce(t *testing.T) {
 	}
 }
 
-func FuzzDecode(f *testing.F) {
-	f.Add([]byte(flatSample))
-	f.Add([]byte(`{"a":"1","C":"NaN"}`))
-	f.Fuzz(func(t *testing.T, row []byte) {
-		if _, err := Decode[flatRow](row); agrees(t, row) && err != nil {
-			t.Fatal(err)
+// sparseRow has optional fields, named types, long names, and fields that are flat only while they are nil.
+type sparseRow struct {
+	I       time.Duration  `json:"i,omitempty"`
+	F       float64        `json:"f,omitempty"`
+	B       bool           `json:"b,omitempty"`
+	S       string         `json:"s,omitempty"`
+	K       int32          `json:"k"`
+	Number  json.Number    `json:"num,omitempty"`
+	Time    time.Time      `json:"t,omitempty"`
+	Bytes   []byte         `json:"bytes,omitempty"`
+	Pointer *Inner         `json:"p,omitempty"`
+	List    []int          `json:"l"`
+	Map     map[string]int `json:"m,omitempty"`
+	Long    string         `json:"a long name"`
+	Longer  string         `json:"a long name too"`
+	Ignored int            `json:"-"`
+}
+
+// sameIfFlat checks the flat decoder and encoder alone, which Decode and Append skip after many misses.
+func sameIfFlat(t failer, text []byte) (decoded bool) {
+	var got, want sparseRow
+	flat := traitsOf[sparseRow]().flat
+	err := json.Unmarshal(text, &want)
+	decoded = flat.decode(text, unsafe.Pointer(&got))
+	if decoded && (err != nil || !reflect.DeepEqual(got, want)) {
+		t.Fatalf("%q:\n got %+v\nwant %+v (%v)", text, got, want, err)
+	}
+	out, encoded := flat.encode(nil, unsafe.Pointer(&want), nil)
+	if expected, err := json.Marshal(want); encoded && string(out) != string(expected) {
+		t.Fatalf("got %s, but encoding/json gives %s, %v", out, expected, err)
+	}
+	return decoded
+}
+
+func TestFlat_MembersInAnyOrderAndForm(t *testing.T) {
+	long := strings.Repeat("long ", 40)
+	members := []string{`"i":7`, `"f":-0.0`, `"f":2.5`, `"b":true`, `"s":"größe"`, `"s":""`, `"s":"` + long + `"`, `"k":-3`, `"num":1.50`, `"p":null`,
+		`"t":"2026-01-02T03:04:05Z"`, `"a long name":"` + long + `"`, `"a long name too": "x"`, `"other":"y"`, `"unknown key": 1.5`, `"Ignored":1`}
+	r, taken := rand.New(rand.NewPCG(3, 3)), 0
+	for range 50_000 {
+		var chosen []string
+		for range r.IntN(5) {
+			member := pick(r, members...)
+			if r.IntN(8) == 0 {
+				member = `"` + pick(r, keys...) + `":` + pick(r, atoms...)
+			}
+			chosen = append(chosen, member)
 		}
-	})
+		text := []byte("{" + strings.Join(chosen, pick(r, ",", ", ")) + pick(r, "}", "}", "}", "}", ",}", "}}", " }", ", }"))
+		if sameIfFlat(t, text) {
+			taken++
+		}
+		sameIfFlat(t, append(text[:r.IntN(len(text))], '}'))
+	}
+	if taken < 10_000 {
+		t.Errorf("only %d objects were taken", taken)
+	}
+}
+
+func TestFlat_FindsEachCharacterThatNeedsAnEscape(t *testing.T) {
+	for c := range 256 {
+		for at := range 17 {
+			text := []byte(strings.Repeat("a", 17))
+			text[at] = byte(c)
+			want, _ := json.Marshal(string(text))
+			if got := needsNoEscape(text); got != (string(want) == `"`+string(text)+`"`) {
+				t.Fatalf("needsNoEscape(%q) = %t, but encoding/json writes %s", text, got, want)
+			}
+		}
+	}
 }
