@@ -12,6 +12,8 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 	protobuf "google.golang.org/protobuf/proto"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Codec implements [encoding.CodecV2].
@@ -27,6 +29,9 @@ func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(protobuf.Message)
 	if !ok {
 		return nil, fmt.Errorf("marshal: %T is not a protocol buffer", v)
+	}
+	if host, ok := v.(*holdfastv1.HostMessage); ok && len(host.GetInput().GetBatch().GetValues()) >= sharedFrom {
+		return marshalInput(host.GetInput())
 	}
 	size := protobuf.Size(m)
 	how := protobuf.MarshalOptions{UseCachedSize: true}
@@ -44,6 +49,9 @@ func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 
 // Unmarshal implements [encoding.CodecV2].
 func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
+	if m, ok := v.(*Borrowed); ok {
+		return m.unmarshal(data)
+	}
 	m, ok := v.(protobuf.Message)
 	if !ok {
 		return fmt.Errorf("unmarshal: %T is not a protocol buffer", v)

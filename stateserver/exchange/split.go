@@ -53,21 +53,17 @@ func newOutgoing(e coordinator.EdgeView, index uint32) *outgoing {
 }
 
 // split distributes the records of a batch to their targets, in order. The result is indexed by target, has nil for targets that
-// get nothing, and is valid until the next call. A target that gets all records gets the batch itself.
+// get nothing, and is valid until the next call. The result shares no memory with the values of b.
 func (o *outgoing) split(b *holdfastv1.OutputBatch) ([]part, *holdfastv1.Error) {
 	clear(o.parts)
 	if e := o.check(b); e != nil {
 		return nil, e
 	}
-	explicit, whole := b.Partitions, b
-	if len(explicit) > 0 {
-		whole = &holdfastv1.OutputBatch{KeyLengths: b.KeyLengths, Keys: b.Keys, ValueLengths: b.ValueLengths, Values: b.Values, TimestampsMs: b.TimestampsMs,
-			Origins: b.Origins, RecordOrigins: b.RecordOrigins, RecordOffsets: b.RecordOffsets}
-	}
 	switch {
 	case len(b.KeyLengths) == 0:
 		return o.parts, nil
-	case o.Partitioning == holdfastv1.Partitioning_PARTITIONING_BROADCAST && len(explicit) == 0:
+	case o.Partitioning == holdfastv1.Partitioning_PARTITIONING_BROADCAST && len(b.Partitions) == 0:
+		whole := wholeOf(b)
 		for i := range o.parts {
 			o.parts[i].batch = whole
 		}
@@ -77,11 +73,17 @@ func (o *outgoing) split(b *holdfastv1.OutputBatch) ([]part, *holdfastv1.Error) 
 		return nil, e
 	}
 	if first := o.targets[0]; !slices.ContainsFunc(o.targets, func(to uint16) bool { return to != first }) && first != toAll {
-		o.parts[first].batch = whole
+		o.parts[first].batch = wholeOf(b)
 		return o.parts, nil
 	}
 	o.copy(b)
 	return o.parts, nil
+}
+
+// wholeOf returns the batch for a target that gets all records.
+func wholeOf(b *holdfastv1.OutputBatch) *holdfastv1.OutputBatch {
+	return &holdfastv1.OutputBatch{KeyLengths: b.KeyLengths, Keys: b.Keys, ValueLengths: b.ValueLengths, Values: slices.Clone(b.Values), TimestampsMs: b.TimestampsMs,
+		Origins: b.Origins, RecordOrigins: b.RecordOrigins, RecordOffsets: b.RecordOffsets}
 }
 
 // check refuses a batch whose columns are inconsistent.

@@ -64,6 +64,9 @@ type receiver struct {
 	// The field `begun` is set after the first message. The field `failed` is the error that has ended the reading.
 	begun  bool
 	failed error
+	// `buffer` has the bytes of the last message, if that message `shares` them. Such a message is valid until the next one is read.
+	buffer mem.Buffer
+	shares bool
 }
 
 // newReceiver returns the receiver for a call, or nil if this version of gRPC does not provide a transportStream. A test detects
@@ -89,6 +92,7 @@ func (r *receiver) receive(v any) error {
 		return status.Errorf(codes.Internal, "expected a protocol buffer as the request, got %T", v)
 	}
 	r.release()
+	r.freeBuffer()
 	if r.failed == nil {
 		r.failed = r.next(m)
 	}
@@ -118,16 +122,27 @@ func (r *receiver) next(m proto.Message) error {
 	if err != nil {
 		return err
 	}
-	whole := grpccodec.Join(data)
+	r.buffer, r.shares = grpccodec.Join(data), false
 	data.Free()
-	defer whole.Free()
-	b := whole.ReadOnlyData()
+	defer func() {
+		if !r.shares {
+			r.freeBuffer()
+		}
+	}()
+	b := r.buffer.ReadOnlyData()
 	if compressed {
-		if b, err = r.decompress(m, whole.ReadOnlyData()); err != nil {
+		if b, err = r.decompress(m, b); err != nil {
 			return err
 		}
 	}
 	return r.decode(b, m)
+}
+
+func (r *receiver) freeBuffer() {
+	if r.buffer != nil {
+		r.buffer.Free()
+		r.buffer = nil
+	}
 }
 
 // `body` reserves memory for a message and reads the message. A new call does not wait for memory, because gRPC keeps buffering the
@@ -228,7 +243,8 @@ func (r *receiver) decode(b []byte, m proto.Message) error {
 			return err
 		}
 	}
-	if proto.Unmarshal(b, m) != nil {
+	var err error
+	if r.shares, err = grpccodec.UnmarshalOutput(b, m); err != nil {
 		return r.garbage(m, len(b))
 	}
 	if r.port.Received != nil {

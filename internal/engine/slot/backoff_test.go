@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/grpccodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -16,7 +17,7 @@ func TestRule3_5_FlushAckEndsARowOfFailures(t *testing.T) {
 	r := &reader{session: s, welcomed: true}
 	ack := func(token uint64) {
 		m := &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{FencingToken: token, ThroughSeq: 1}}}
-		if _, err := r.handle(t.Context(), m); err != nil {
+		if _, err := r.handle(t.Context(), &grpccodec.Borrowed{HostMessage: m}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/grpccodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -18,14 +19,14 @@ type inputs struct {
 	// `moved` is set if the chain has no source.
 	moved bool
 	mu    sync.Mutex
-	queue []*holdfastv1.HostMessage
+	queue []*grpccodec.Borrowed
 	more  chan struct{}
 }
 
 func newInputs(token uint64) *inputs { return &inputs{token: token, more: make(chan struct{}, 1)} }
 
 // `put` appends an Input or a Watermark to the queue, which keeps both kinds of message in order.
-func (q *inputs) put(m *holdfastv1.HostMessage) {
+func (q *inputs) put(m *grpccodec.Borrowed) {
 	q.mu.Lock()
 	q.queue = append(q.queue, m)
 	q.mu.Unlock()
@@ -36,7 +37,7 @@ func (q *inputs) put(m *holdfastv1.HostMessage) {
 }
 
 // `next` waits for the next message. It returns nil if ctx ends.
-func (q *inputs) next(ctx context.Context) *holdfastv1.HostMessage {
+func (q *inputs) next(ctx context.Context) *grpccodec.Borrowed {
 	for {
 		q.mu.Lock()
 		if len(q.queue) > 0 {
@@ -98,6 +99,7 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 				b.origins, b.Err = room.fill(&b.Batch, m.GetBatch(), edge)
 			}
 		}
+		next.Return() // the batch has its own copy
 		if b.Err == nil && m.GetLast() {
 			b.Err = io.EOF
 		}

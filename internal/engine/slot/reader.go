@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
+	"github.com/holdfast-io/holdfast/internal/grpccodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -33,8 +34,8 @@ type reader struct {
 
 func (r *reader) read(ctx context.Context) error {
 	for {
-		m, err := r.stream.Recv()
-		if err != nil {
+		m := &grpccodec.Borrowed{HostMessage: new(holdfastv1.HostMessage)}
+		if err := r.stream.RecvMsg(m); err != nil {
 			if e := r.session.cfg.Embedder; e != nil && !r.welcomed {
 				e.Refused(r.address, err)
 			}
@@ -52,7 +53,8 @@ func (r *reader) read(ctx context.Context) error {
 
 // `handle` processes one message from the host. It returns true after the last message, and an error if a new stream must be
 // opened.
-func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool, error) {
+func (r *reader) handle(ctx context.Context, received *grpccodec.Borrowed) (bool, error) {
+	msg := received.HostMessage
 	if w, ok := msg.GetMessage().(*holdfastv1.HostMessage_Welcome); ok {
 		if !r.welcomed {
 			r.welcome(ctx, w.Welcome)
@@ -96,7 +98,7 @@ func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool,
 		r.session.log.Info("the node asks to leave", "address", r.address, "reason", m.GoAway.GetReason().GetMessage())
 		return false, fmt.Errorf("GoAway: %w", goAway{m.GoAway.GetAddress()})
 	default:
-		return false, r.handleAttempt(msg)
+		return false, r.handleAttempt(received)
 	}
 	return false, nil
 }
@@ -126,8 +128,8 @@ func (r *reader) move(ctx context.Context, address string) {
 
 // handleAttempt tracks which attempt the slot holds, and passes the message on. This lets Hello.resume name the right attempt even
 // while user code is running.
-func (r *reader) handleAttempt(msg *holdfastv1.HostMessage) error {
-	s := r.session
+func (r *reader) handleAttempt(received *grpccodec.Borrowed) error {
+	s, msg := r.session, received.HostMessage
 	switch m := msg.GetMessage().(type) {
 	case *holdfastv1.HostMessage_Assign:
 		r.assigned(msg, m.Assign)
@@ -137,12 +139,12 @@ func (r *reader) handleAttempt(msg *holdfastv1.HostMessage) error {
 		return nil
 	case *holdfastv1.HostMessage_Input:
 		if r.inputs != nil && r.inputs.token == m.Input.GetFencingToken() {
-			r.inputs.put(msg)
+			r.inputs.put(received)
 		}
 		return nil
 	case *holdfastv1.HostMessage_Watermark:
 		if r.inputs != nil && r.inputs.moved && r.inputs.token == m.Watermark.GetFencingToken() {
-			r.inputs.put(msg)
+			r.inputs.put(received)
 			return nil
 		}
 	case *holdfastv1.HostMessage_Resume:
