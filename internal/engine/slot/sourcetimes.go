@@ -12,11 +12,17 @@ import (
 // timesEvery is how often a source reports its timestamps.
 const timesEvery = 100 * time.Millisecond
 
+// In a backlog, timesEvery covers so many records that windows and joins would keep far more than they need. A source that has processed
+// backlogRecords therefore also reports after each timesAfter records, but at most once per timesApart.
+const backlogRecords, timesAfter, timesApart = 100_000, 2048, 10 * time.Millisecond
+
 // sourceTimes tracks the event-time progress of a source's splits.
 type sourceTimes struct {
 	a      *attempt
 	splits []splitTime
 	toldAt time.Time
+	// toldRecords is the number of records that were processed at the time toldAt.
+	toldRecords uint64
 	// `last` is set once every record is processed. `starved` is set while the source has no record ready.
 	last, starved bool
 	// `watched` is set if a split's end may move although no record is read from the split.
@@ -121,10 +127,10 @@ func (s *sourceTimes) lookAtEnds() (knows bool) {
 	return ends != nil
 }
 
-// `tell` reports the source's event-time progress to the host if the progress has changed. Unless atOnce is set, `tell` reports at
-// most once per timesEvery.
+// `tell` reports the source's event-time progress to the host if the progress has changed. Unless atOnce is set, `tell` waits
+// until a report is due.
 func (s *sourceTimes) tell(atOnce bool) {
-	if !s.a.tellsTime() || s.a.read.unresolved || !atOnce && time.Since(s.toldAt) < timesEvery {
+	if !s.a.tellsTime() || s.a.read.unresolved || !atOnce && time.Since(s.toldAt) < s.interval() {
 		return
 	}
 	knows := s.lookAtEnds()
@@ -149,10 +155,18 @@ func (s *sourceTimes) tell(atOnce bool) {
 		sp.told, sp.sent = true, sp.splitProgress
 		m.Splits = append(m.Splits, t)
 	}
-	s.toldAt = time.Now()
+	s.toldAt, s.toldRecords = time.Now(), s.a.processed
 	if len(m.GetSplits()) > 0 || s.last || m.TimeAtEndMs != nil || m.SplitsAdded {
 		s.a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
 	}
+}
+
+// `interval` returns the time from the last report to the next one.
+func (s *sourceTimes) interval() time.Duration {
+	if s.toldRecords >= backlogRecords && s.a.processed-s.toldRecords >= timesAfter {
+		return timesApart
+	}
+	return timesEvery
 }
 
 // `loading` reports whether the source is a table that has not been fully read yet.
