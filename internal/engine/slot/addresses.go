@@ -22,6 +22,8 @@ type Addresses struct {
 	given, slots int
 	// `neighbours` is the number of consecutive slots that start at the same address.
 	neighbours int
+	// `job` is set if the slots of all its processes start at the same address.
+	job string
 }
 
 // NewAddresses returns a list that starts with the addresses that the program was given.
@@ -29,12 +31,19 @@ func NewAddresses(list []string) *Addresses {
 	return &Addresses{list: slices.Clone(list), given: len(list), neighbours: 1}
 }
 
-// GroupSlots makes each group of four consecutive slots start at the same node. This helps subtasks that exchange records, because
-// a record within a group passes through one node instead of two. Larger groups would put too much of a job's state on one node.
-func (a *Addresses) GroupSlots() {
+// The slots of a job with at most smallJob subtasks all start at one node. Those of a larger job do so in groups of groupSlots.
+const smallJob, groupSlots = 6, 4
+
+// GroupSlots makes several slots start at the same node. This helps subtasks that exchange records, because a record within a group
+// passes through one node instead of two. Larger groups would put too much of a job's state on one node. `subtasks` is the number
+// of the job's subtasks in all processes, or 0 if that is unknown.
+func (a *Addresses) GroupSlots(job string, subtasks int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.neighbours = 4
+	a.neighbours, a.job = groupSlots, ""
+	if 0 < subtasks && subtasks <= smallJob {
+		a.job = job
+	}
 }
 
 // Turn chooses where a process's next slot opens its first stream. It returns the index of that address, and the direction (1 or
@@ -49,6 +58,9 @@ func (a *Addresses) Turn(process string) (first, step int) {
 		return 0, 1
 	}
 	turn := int(crc32.ChecksumIEEE([]byte(process))%uint32(2*a.given)) + a.slots/a.neighbours
+	if a.job != "" {
+		turn = int(crc32.ChecksumIEEE([]byte(a.job)) % uint32(2*a.given))
+	}
 	a.slots++
 	first, step = turn%a.given, 1
 	if turn/a.given%2 == 1 {

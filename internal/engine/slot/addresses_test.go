@@ -37,7 +37,7 @@ func TestAddresses_SlotsAreSpread(t *testing.T) {
 // Slots of a group also go to the same node when theirs is lost.
 func TestAddresses_GroupsStayTogetherAndAreSpread(t *testing.T) {
 	a := NewAddresses([]string{"a:1", "b:1", "c:1"})
-	a.GroupSlots()
+	a.GroupSlots("job", 12)
 	used := map[int]bool{}
 	for group := range 3 {
 		first, direction := a.Turn("process")
@@ -50,6 +50,27 @@ func TestAddresses_GroupsStayTogetherAndAreSpread(t *testing.T) {
 	}
 	if len(used) != 3 {
 		t.Errorf("three groups use the addresses %v, want all three", used)
+	}
+}
+
+func TestAddresses_ASmallJobStartsAtOneNode(t *testing.T) {
+	used := map[int]bool{}
+	for job := range 30 {
+		starts := map[[2]int]bool{}
+		for _, process := range []string{"one", "two", "three"} {
+			a := NewAddresses([]string{"a:1", "b:1", "c:1"})
+			a.GroupSlots(fmt.Sprint("job", job), 6)
+			for range 6 {
+				first, step := a.Turn(process)
+				starts[[2]int{first, step}], used[first] = true, true
+			}
+		}
+		if len(starts) != 1 {
+			t.Errorf("the slots of job %d start with %v, want one address and step", job, starts)
+		}
+	}
+	if len(used) != 3 {
+		t.Errorf("30 jobs use the addresses %v, want all three", used)
 	}
 }
 
