@@ -71,6 +71,9 @@ type graph struct {
 	// streams are those of the process that have nothing yet.
 	streams []*faketest.Stream
 	token   uint64
+	// welcome may be set while the job is built. timed gives the assignments event time.
+	welcome *holdfastv1.Welcome
+	timed   bool
 }
 
 // startGraph executes a job that needs so many streams.
@@ -90,7 +93,8 @@ func startGraph(t *testing.T, streams int, build func(env *holdfast.StreamExecut
 		t.Fatalf("Execute returned %v", err)
 	}
 	for range streams {
-		s := g.host.AcceptWelcome()
+		s := g.host.Accept()
+		s.Welcome(g.welcome)
 		if !s.Hello.GetAcceptsEdges() {
 			t.Fatalf("Hello is %v", s.Hello)
 		}
@@ -107,7 +111,7 @@ func (g *graph) assign(uid string, inputs, outputs []*holdfastv1.EdgeId) *fakete
 	g.token++
 	a := &holdfastv1.Assign{
 		FencingToken: g.token, Attempt: g.token, OperatorUid: uid, Parallelism: 2, MaxParallelism: 128, KeyGroupEnd: 128,
-		CheckpointsEnabled: true, Inputs: inputs, Outputs: outputs,
+		CheckpointsEnabled: true, Inputs: inputs, Outputs: outputs, EventTime: g.timed, DataTime: g.timed,
 	}
 	if len(inputs) == 0 {
 		a.Splits = []*holdfastv1.Split{{Topic: "datagen", StartOffset: new(int64(0))}}
@@ -117,6 +121,9 @@ func (g *graph) assign(uid string, inputs, outputs []*holdfastv1.EdgeId) *fakete
 			a.Sinks = append(a.Sinks, &holdfastv1.SinkId{OperatorUid: o.GetUid(), Id: uint32(i)})
 		}
 		for _, st := range o.GetStates() {
+			if st.GetOnlyIfRestored() {
+				continue
+			}
 			a.StateIds = append(a.StateIds, &holdfastv1.StateId{OperatorUid: o.GetUid(), StateName: st.GetName(), Id: uint32(len(a.GetStateIds()) + 1)})
 		}
 	}

@@ -43,6 +43,8 @@ type Operator struct {
 	Time *Timing
 	// Waiting stores the records that wait for the function's timers. It is nil if records never wait.
 	Waiting Waiting
+	// Held is nil unless the operator holds values that become due as timers do.
+	Held slot.Due
 	// BuiltIn is set for a window or a join, and WaitsForTable for a plain table join.
 	BuiltIn, WaitsForTable bool
 	// Task is nil while the job is planned. `counts` is the index of the operator's first count among the task's counts.

@@ -16,8 +16,8 @@ type Timing struct {
 	Op   *Operator
 	Task *Task
 	call func(Firing) error
-	// `timer` holds the timer that is currently firing.
-	timer workingcopy.Timer
+	// `timer` holds the timer that is currently firing. `aside` takes its place while the operator works on held values.
+	timer, aside workingcopy.Timer
 	// Released is the record being processed, if that record had to wait for a timer. In the simple mode, it is the earliest such
 	// record of a call.
 	Released *WaitingRecord
@@ -52,7 +52,7 @@ func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error
 	}
 	t := &Timing{Op: op, Task: b.Task, call: call, entries: []workingcopy.Entry{}}
 	op.Time, op.Fires, t.Order, t.WaitsForTable = t, call != nil, n.Order, op.WaitsForTable
-	t.EndsWithWatermark = n.finalizes()
+	t.EndsWithWatermark, t.Held = n.finalizes(), op.Held
 	if op.BuiltIn && b.Runtime.Withdraws() {
 		t.Lag = n.lag
 	}

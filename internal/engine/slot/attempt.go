@@ -39,6 +39,7 @@ type attempt struct {
 	gets     getter
 	flusher  flusher
 	memory   memoryShare
+	holders  []Holder
 	barriers barriers
 
 	// Input comes from the splits of a source, or on edges from other subtasks. `at` identifies the next record from the edges.

@@ -66,6 +66,9 @@ func (a *attempt) cut(b *barrier) error {
 	if err := a.direct.write(); err != nil {
 		return err
 	}
+	if err := a.spill(); err != nil {
+		return err
+	}
 	a.store.Seal()
 	a.flusher.reset()
 	b.positions, b.ends, b.totals, b.output = slices.Clone(a.read.positions), a.opened.HighWatermarks(), a.totals.now(), a.direct.mark(b.endsJob())

@@ -1,15 +1,11 @@
 package slot
 
-import (
-	"math"
+import "math"
 
-	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
-)
-
-// noteFired is called before a timer fires.
-func (o *Timed) noteFired(timer workingcopy.Timer, domain Domain) {
+// noteFired records that a timer for the given time fires.
+func (o *Timed) noteFired(time int64, domain Domain) {
 	if domain == EventTime && o.Watermark == math.MaxInt64 {
-		o.firedThrough = max(o.firedThrough, timer.Time())
+		o.firedThrough = max(o.firedThrough, time)
 	}
 }
 

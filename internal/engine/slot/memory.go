@@ -22,6 +22,8 @@ type memoryShare struct {
 	account *budget.Account
 	// evictedTo is the size of the working copy after the last eviction.
 	evictedTo int
+	// `tight` is set if the last eviction left so little room that the next one will follow soon.
+	tight bool
 }
 
 // `evict` shrinks the working copy to the configured size or, in the simple mode, to the memory that the node grants. The caller
@@ -36,7 +38,9 @@ func (m *memoryShare) evict() {
 			m.flusher.mostBytes = min(cfg.DirtyBytes, max(room/2, leastDirtyBytes))
 		}
 	}
+	evicts := m.store.Full()
 	m.store.Evict()
+	m.tight = (evicts || m.tight) && m.store.Tight()
 	m.evictedTo = m.store.Bytes()
 	m.account.Set(int64(m.evictedTo))
 }

@@ -52,7 +52,9 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	if err := a.endBatch(ctx); err != nil {
 		return err
 	}
-	a.memory.evict()
+	if err := a.evict(); err != nil {
+		return err
+	}
 	switch {
 	case errors.Is(err, io.EOF):
 		return a.finishUp(ctx)

@@ -38,6 +38,8 @@ type Timed struct {
 	Fire   func(timer workingcopy.Timer, domain Domain) error
 	// FireSome, if set, replaces LookUp and Fire. It runs several timers at once, each for a different key.
 	FireSome func(timers []workingcopy.Timer, domain Domain) error
+	// Held is nil unless the operator holds values that become due as timers do.
+	Held Due
 	// Independent is set if a timer never deletes another one or sets one that is due. FireSome may then get several timers of a key.
 	Independent bool
 	// firedThrough is the time of the latest event timer that the final watermark has fired.

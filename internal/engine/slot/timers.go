@@ -64,10 +64,10 @@ func (t *timing) passProcessingTime(ctx context.Context, inRun bool) error {
 	return nil
 }
 
-// `fire` runs the timers that are due. It is called between two records. A cut may fall between two timers.
+// `fire` runs the timers and releases the held values that are due. It is called between two records. A cut may fall between two timers.
 func (t *timing) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
 	timers := o.timers[domain]
-	for timers != nil && timers.Firing() {
+	for timers != nil && (timers.Firing() || o.heldDue(domain)) {
 		if timers.Question() != nil {
 			if err := t.askDue(ctx, timers, domain == ProcessingTime && timers.Reached() == math.MinInt64); err != nil {
 				return err
@@ -89,11 +89,20 @@ func (t *timing) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) 
 		if err := t.a.betweenRecords(ctx); err != nil {
 			return err
 		}
+		if o.heldDue(domain) {
+			released, err := t.releaseHeld(o)
+			if err != nil {
+				return err
+			}
+			if released {
+				continue
+			}
+		}
 		timer, ok := timers.PopDue()
 		if !ok {
 			continue
 		}
-		o.noteFired(timer, domain)
+		o.noteFired(timer.Time(), domain)
 		t.a.userCode = true
 		err := o.Fire(timer, domain)
 		t.a.userCode = false
@@ -125,7 +134,7 @@ func (t *timing) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bo
 		if !ok {
 			break
 		}
-		o.noteFired(timer, domain)
+		o.noteFired(timer.Time(), domain)
 		t.upcoming = append(t.upcoming, timer)
 		if !o.Independent {
 			keys[timer.Key()] = struct{}{}
@@ -171,8 +180,7 @@ func (a *attempt) makeRoom(ctx context.Context) error {
 			return err
 		}
 	}
-	a.memory.evict()
-	return nil
+	return a.evict()
 }
 
 // askDue asks the host for due timers, and waits for the answer. byHostClock is set if the attempt does not know the host's clock

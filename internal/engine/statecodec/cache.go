@@ -18,9 +18,7 @@ type cache[T any] struct {
 	seed  maphash.Seed
 	slots []cached[T]
 	bytes int
-	// `room` is the variable into which values are copied. `shared` lists the parts of that variable that refer to other memory.
-	room   *T
-	shared []sharedPart
+	copier[T]
 }
 
 type cached[T any] struct {
@@ -39,8 +37,7 @@ func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	if c.Name != "json" || len(c.Migrates) > 0 || !copyable(t, nil) {
 		return c
 	}
-	recent := &cache[T]{seed: maphash.MakeSeed(), room: new(T)}
-	recent.shared = sharedParts(reflect.ValueOf(recent.room).Elem())
+	recent := &cache[T]{seed: maphash.MakeSeed(), copier: newCopier[T]()}
 	encode, decode := c.Encode, c.Decode
 	c.Decode = func(b []byte) (T, error) {
 		slot, hash := recent.slot(b)
@@ -96,16 +93,4 @@ func (c *cache[T]) put(slot *cached[T], encoded []byte, v *T) {
 	slot.encoded, slot.shares = append(slot.encoded[:0], encoded...), c.copy(v)
 	slot.value = *c.room
 	c.bytes += cap(slot.encoded)
-}
-
-// `copy` puts a deep copy of v into c.room, and reports whether that took more than an assignment.
-func (c *cache[T]) copy(v *T) (shares bool) {
-	*c.room = *v
-	for _, p := range c.shared {
-		if !p.value.IsZero() {
-			p.unshare(p.value)
-			shares = true
-		}
-	}
-	return shares
 }

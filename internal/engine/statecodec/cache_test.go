@@ -139,7 +139,7 @@ func TestCached_SparesParsing(t *testing.T) {
 }
 
 func TestCache_IsBounded(t *testing.T) {
-	c := &cache[int]{room: new(int), seed: maphash.MakeSeed()}
+	c := &cache[int]{copier: newCopier[int](), seed: maphash.MakeSeed()}
 	for i := range 3000 {
 		b := fmt.Append(nil, i, strings.Repeat("x", i*i%20_000))
 		slot, _ := c.slot(b)

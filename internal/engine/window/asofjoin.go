@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/stamp"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -23,11 +24,16 @@ type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	op      *chain.Operator
 	time    *chain.TimerService
 	waiting *timeline[L]
+	// `held` has the newest values that wait for the watermark. It is nil if they all wait in state.
+	held *heldByTime[L]
 	// `rows` holds the versions of the key's row. Each version is a list of one row, or an empty list if the key was deleted.
 	// Provisional versions have a number above 0.
-	rows   *timeline[[]R]
-	inputs *provisional.Inputs
-	stamps *provisional.Results
+	rows      *timeline[[]R]
+	decodeRow func(stored []byte) (rowVersion[R], error)
+	found     rowVersion[R]
+	inputs    *provisional.Inputs
+	stamps    *provisional.Results
+	out       *chain.Collector[OUT]
 }
 
 // joinTimers is the name prefix of the timers for values that arrived behind the watermark. The rest of the name is the values'
@@ -48,8 +54,47 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 	if j.rows, err = timelineOf[[]R](op, RightState); err != nil {
 		return err
 	}
-	j.inputs, err = provisional.OpenInputs(op)
-	return err
+	j.decodeRow = j.decodeList
+	if op.Values == nil {
+		j.decodeRow = statecodec.Cached(statecodec.Codec[rowVersion[R]]{Name: "json", Decode: j.decodeList}, false).Decode
+	}
+	if j.inputs, err = provisional.OpenInputs(op); err != nil {
+		return err
+	}
+	if !j.inputs.Exist() {
+		j.held = newHeldByTime(op, j.storeHeld, j.joinHeld)
+	}
+	return nil
+}
+
+// `hold` keeps a value in memory until the watermark reaches it, and reports whether it could.
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) hold(at int64, v *L) (bool, error) {
+	if j.held == nil || at <= j.time.CurrentWatermark() {
+		return false, nil
+	}
+	if _, err := j.waiting.values.Whole(); err != nil { // a spill cannot fetch it
+		return false, err
+	}
+	if _, err := j.rows.values.Whole(); err != nil { // a release would fetch one key at a time
+		return false, err
+	}
+	return j.held.hold(at, v)
+}
+
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) storeHeld(at int64, v L) error {
+	_, before, err := j.waiting.appendAfter(at, 0, v)
+	if err != nil || before == at && at > j.time.CurrentWatermark() {
+		return err
+	}
+	return j.time.RegisterEventTimeTimer(at)
+}
+
+// joinHeld joins a held value if its result is final, and reports whether that was so.
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinHeld(at int64, v L) (bool, error) {
+	if at > j.time.DataTime() || j.stamps.MayChange(at) {
+		return false, nil
+	}
+	return true, j.emit(timed[L]{at: at, v: v}, false, false, j.out)
 }
 
 // `admit` classifies the current value, and withdraws its earlier versions.
@@ -71,6 +116,10 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 	if a.Late || at <= j.time.DataTime() {
 		chain.Late(j.op, "", LeftState, v) // the row for that time may already be discarded
 		return nil
+	}
+	j.out = out
+	if held, err := j.hold(at, &v); held || err != nil {
+		return err
 	}
 	n, before, err := j.waiting.appendAfter(at, 0, v)
 	if err == nil && a.Provisional {
@@ -199,17 +248,30 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) takeBackValue(at int64, n uint64) err
 
 func valueOrigin(at int64, n uint64) stamp.Place { return stamp.Place{at, int64(n &^ flagged)} }
 
-// rowAt returns the row that the current key had at the given time, or nil.
+// rowAt returns the row that the current key had at the given time, or nil. The row is valid until the next call.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowAt(at int64) (*R, error) {
 	c, err := j.rows.newest(at)
 	if err != nil || !c.Valid() {
 		return nil, err
 	}
-	version, err := j.rows.values.Decode(c.Value())
-	if err != nil || len(version) == 0 {
+	if j.found, err = j.decodeRow(c.Value()); err != nil || !j.found.Exists {
 		return nil, err
 	}
-	return &version[0], nil
+	return &j.found.Row, nil
+}
+
+// rowVersion is a decoded version of a row. It is cheaper to copy than the list in which it is stored.
+type rowVersion[R any] struct {
+	Row    R
+	Exists bool
+}
+
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) decodeList(stored []byte) (rowVersion[R], error) {
+	list, err := j.rows.values.Decode(stored)
+	if err != nil || len(list) == 0 {
+		return rowVersion[R]{}, err
+	}
+	return rowVersion[R]{list[0], true}, nil
 }
 
 // OnTimer handles a timer of the current key.
@@ -341,6 +403,6 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) giveUp(through int64) error {
 
 // isDeletion reports whether a stored version has no row.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) isDeletion(stored []byte) (bool, error) {
-	version, err := j.rows.values.Decode(stored)
-	return len(version) == 0, err
+	version, err := j.decodeRow(stored)
+	return !version.Exists, err
 }

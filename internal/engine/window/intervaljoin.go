@@ -23,8 +23,10 @@ type intervalJoin[K, L, R, OUT any] struct {
 	lower, upper int64
 	op           *chain.Operator
 	time         *chain.TimerService
-	left         *timeline[L]
-	right        *timeline[R]
+	left         joinSide[L]
+	right        joinSide[R]
+	// `arrived` is the room for the current right value, which the function gets by pointer.
+	arrived timed[R]
 	// `alone` holds the left values of a left join that have no partner yet. Only the keys of this state are used.
 	alone  *timeline[bool]
 	strict bool
@@ -72,10 +74,10 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 			return err
 		}
 	}
-	if j.left, err = timelineOf[L](op, LeftState); err != nil {
+	if j.left.timeline, err = timelineOf[L](op, LeftState); err != nil {
 		return err
 	}
-	if j.right, err = timelineOf[R](op, RightState); err != nil {
+	if j.right.timeline, err = timelineOf[R](op, RightState); err != nil {
 		return err
 	}
 	if j.inputs, err = provisional.OpenInputs(op); err != nil {
@@ -89,7 +91,32 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 			j.rightKept += j.leftSpan
 		}
 	}
+	// Stamps and unmatched values refer to the numbers that values have in state.
+	if j.strict || j.inputs.Exist() || j.join.LeftOuter && j.stamps.Stamps() {
+		return nil
+	}
+	holdIn(j, &j.right, j.rightKept)
+	if !j.join.LeftOuter {
+		holdIn(j, &j.left, j.leftSpan)
+	}
 	return nil
+}
+
+// holdIn lets one side hold its values in memory. `span` is how long after its timestamp a value is kept.
+func holdIn[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *joinSide[V], span int64) {
+	side.held = newHeld(j.op, func(at int64, v V) error {
+		if at <= expiredThrough(j.time.DataTime(), span) {
+			return nil
+		}
+		_, before, err := side.appendAfter(at, 0, v)
+		if err != nil {
+			return err
+		}
+		return j.expireAfter(at, before, span)
+	})
+	if side.held != nil {
+		j.op.Runtime.AddHolder(side.held)
+	}
 }
 
 // expireAt sets a timer for the expiry of a value. `passed` is the time up to which event timers have fired. If the expiry is not
@@ -155,7 +182,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) er
 		chain.Late(j.op, "", LeftState, v)
 		return nil
 	}
-	others, err := j.right.near(a.at+j.lower, a.at+j.upper)
+	others, err := j.right.partners(a.at+j.lower, a.at+j.upper)
 	if err != nil {
 		return err
 	}
@@ -177,6 +204,9 @@ func (j *intervalJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) er
 }
 
 func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (uint64, error) {
+	if held, err := j.left.hold(a.at, &v, expiredThrough(j.time.DataTime(), j.leftSpan)); held || err != nil {
+		return 0, err
+	}
 	n, before, err := j.left.appendAfter(a.at, 0, v)
 	if err == nil && a.Provisional {
 		_, err = j.inputs.Keep(&a.Admission, storedAt(leftSide, n))
@@ -216,7 +246,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 		chain.Late(j.op, "", RightState, v)
 		return nil
 	}
-	others, err := j.left.near(a.at-j.upper, a.at-j.lower)
+	others, err := j.left.partners(a.at-j.upper, a.at-j.lower)
 	if err != nil {
 		return err
 	}
@@ -224,7 +254,8 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 	if err != nil {
 		return err
 	}
-	right := timed[R]{at: a.at, v: v}
+	right := &j.arrived
+	*right = timed[R]{at: a.at, v: v}
 	if a.keep {
 		if right.n, err = j.keepRight(&a, v); err != nil {
 			return err
@@ -233,7 +264,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 		right.n = j.op.Runtime.NextNumber() // its pairs get stamps, whose origins must differ from those of other values with the same time
 	}
 	for i := range others {
-		if err := j.emitPair(&others[i], &right, withdrawn[i], out); err != nil {
+		if err := j.emitPair(&others[i], right, withdrawn[i], out); err != nil {
 			return err
 		}
 	}
@@ -241,6 +272,9 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 }
 
 func (j *intervalJoin[K, L, R, OUT]) keepRight(a *arrival, v R) (uint64, error) {
+	if held, err := j.right.hold(a.at, &v, expiredThrough(j.time.DataTime(), j.rightKept)); held || err != nil {
+		return 0, err
+	}
 	n, before, err := j.right.appendAfter(a.at, 0, v)
 	if err == nil && a.Provisional {
 		_, err = j.inputs.Keep(&a.Admission, storedAt(rightSide, n))
@@ -384,7 +418,7 @@ func (j *intervalJoin[K, L, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.
 	if timer.TimeDomain == slot.DataTime {
 		passed = j.time.CurrentWatermark()
 	}
-	return errors.Join(expire(j, j.left, j.leftSpan, expired, passed), expire(j, j.right, j.rightKept, expired, passed))
+	return errors.Join(expire(j, j.left.timeline, j.leftSpan, expired, passed), expire(j, j.right.timeline, j.rightKept, expired, passed))
 }
 
 func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain.Collector[OUT]) error {

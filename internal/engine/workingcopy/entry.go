@@ -10,22 +10,22 @@ type Entry struct {
 func (e Entry) Loading() bool { return e.loading }
 
 // Key returns the encoded key.
-func (e Entry) Key() string { return string(e.keyBytes()) }
+func (e Entry) Key() string { return string(e.KeyBytes()) }
 
 // Is reports whether the entry belongs to the given key. It may be called after Evict, too.
 func (e Entry) Is(group uint32, key []byte) bool {
-	return e.live && e.group == group && string(e.keyBytes()) == string(key)
+	return e.live && e.group == group && string(e.KeyBytes()) == string(key)
 }
 
-// keyBytes returns the key without copying it.
-func (e Entry) keyBytes() []byte {
+// KeyBytes returns the encoded key without copying it. The bytes must not be changed.
+func (e Entry) KeyBytes() []byte {
 	if e.keyLen != beyond {
 		return e.key[:e.keyLen]
 	}
 	return e.table.overflows.at(e.overflow).key
 }
 
-func (e Entry) keySize() int { return len(e.keyBytes()) }
+func (e Entry) keySize() int { return len(e.KeyBytes()) }
 
 // Value returns the current value. The result `found` is false if there is none. The value must not be modified, and is valid until
 // the entry's next change.

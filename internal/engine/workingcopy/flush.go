@@ -247,7 +247,7 @@ func (f *frameBuilder) add(e Entry, value []byte, found bool) {
 }
 
 func (f *frameBuilder) addOp(e Entry, op byte, value []byte) {
-	f.addColumns(sectionKey{e.table.id, e.group}, op, e.keyBytes(), value)
+	f.addColumns(sectionKey{e.table.id, e.group}, op, e.KeyBytes(), value)
 }
 
 // addColumns adds an operation on a key to the section of a state.

@@ -63,7 +63,7 @@ func (r *Request) add(index map[sectionKey]int, e Entry) {
 		index[k] = i
 	}
 	sec := r.sections[i]
-	key := e.keyBytes()
+	key := e.KeyBytes()
 	sec.KeyLengths = append(sec.KeyLengths, uint32(len(key)))
 	sec.Keys = append(sec.Keys, key...)
 	r.entries[i] = append(r.entries[i], e)

@@ -157,7 +157,7 @@ func (r *Request) addParts() {
 			r.sections[i].Pages = k.page
 			index[k] = i
 		}
-		sec, key := r.sections[i], p.entry.keyBytes()
+		sec, key := r.sections[i], p.entry.KeyBytes()
 		sec.KeyLengths, sec.Keys = append(sec.KeyLengths, uint32(len(key))), append(sec.Keys, key...)
 		sec.PartLengths, sec.Parts = append(sec.PartLengths, uint32(len(p.part))), append(sec.Parts, p.part...)
 		r.parts[i] = append(r.parts[i], p)

@@ -46,10 +46,17 @@ type detail struct {
 	cost int
 	// `counted` is the entry's contribution to Store.bytes, apart from its key and overhead.
 	counted int
+	tag     uint64
 }
 
 // detailOverhead is the memory that a detail uses in addition to its data.
 const detailOverhead = 144
+
+// Tag returns the number that SetTag has attached to the entry, or 0.
+func (e Entry) Tag() uint64 { return e.detail().tag }
+
+// SetTag attaches a number to an entry of a table with rules. The number is not part of the state, and is lost with the entry.
+func (e Entry) SetTag(tag uint64) { e.detail().tag = tag }
 
 // Known reports whether the entry's value can be read, as a whole or, if it is divided, in parts.
 func (e Entry) Known() bool {

@@ -90,6 +90,12 @@ func (s *Store) UnflushedBytes() int { return s.unflushed }
 // Bytes returns the approximate memory usage of the working copy.
 func (s *Store) Bytes() int { return s.bytes }
 
+// Full reports whether Evict would drop entries.
+func (s *Store) Full() bool { return s.bytes > s.maxBytes }
+
+// Tight reports whether less than an eighth of the store's limit is free.
+func (s *Store) Tight() bool { return s.bytes > s.maxBytes-s.maxBytes/8 }
+
 // SetMaxBytes changes the size above which entries are evicted.
 func (s *Store) SetMaxBytes(bytes int) { s.maxBytes = bytes }
 
@@ -104,7 +110,7 @@ type hand struct{ table, line int }
 // Evict drops clean entries that were not used recently, until the store is within its limit or nothing more can be evicted. The
 // caller must not hold an Entry across the call.
 func (s *Store) Evict() {
-	if s.bytes <= s.maxBytes {
+	if !s.Full() {
 		return
 	}
 	if s.startedEmpty && s.evictVacant() {

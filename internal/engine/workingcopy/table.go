@@ -88,7 +88,7 @@ func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []E
 	for i, end := range ends {
 		key := keys[begin:end]
 		begin = end
-		if e := (Entry{lines[i], t}); e.line != nil && string(e.keyBytes()) == string(key) {
+		if e := (Entry{lines[i], t}); e.line != nil && string(e.KeyBytes()) == string(key) {
 			found[i*stride] = e.use()
 			continue
 		}
@@ -188,7 +188,7 @@ func (t *Table) find(x *index, hash uint32, key []byte) (Entry, bool) {
 		if s.hash != hash {
 			continue
 		}
-		if e := (Entry{t.lines.at(s.line - 1), t}); string(e.keyBytes()) == string(key) {
+		if e := (Entry{t.lines.at(s.line - 1), t}); string(e.KeyBytes()) == string(key) {
 			return e, true
 		}
 	}
@@ -248,7 +248,7 @@ func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 // `remove` deletes a clean entry.
 func (t *Table) remove(n uint32) {
 	e, s := Entry{t.lines.at(n), t}, t.store
-	t.groups[e.group].remove(slot{hashOf(e.keyBytes()), n + 1})
+	t.groups[e.group].remove(slot{hashOf(e.KeyBytes()), n + 1})
 	s.bytes -= entryOverhead
 	if e.overflow != 0 {
 		o := t.overflows.at(e.overflow)

@@ -180,6 +180,14 @@ func (t *Timers) front() *timerRun {
 	return t.runs[0]
 }
 
+// Peek returns a time before which no due timer is left. The result `found` is false if there is no due timer at all.
+func (t *Timers) Peek() (time int64, found bool) {
+	if run := t.front(); run != nil {
+		return run.left[0].timer().Time(), true
+	}
+	return math.MinInt64, t.waits()
+}
+
 // Upcoming appends up to the given number of timers that are likely to fire next. Upcoming appends nothing while the next timer is
 // among the timers that an earlier call returned.
 func (t *Timers) Upcoming(dst []Timer, most int) []Timer {

@@ -45,7 +45,7 @@ func (s *Store) evictVacant() bool {
 			}
 		}
 	}
-	if s.bytes > s.maxBytes-s.maxBytes/8 {
+	if s.Tight() {
 		s.startedEmpty = false // another pass over all lines would come too soon
 	}
 	return s.startedEmpty
