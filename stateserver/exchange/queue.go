@@ -291,7 +291,7 @@ func (q *queue) next() (*holdfastv1.Input, *watermark.Mark) {
 			continue
 		case end:
 			q.ends++
-			q.time.come(e.in, watermark.Mark{Time: watermark.End})
+			q.time.ended(e.in)
 		}
 		q.hand.push(given{f: e.f, in: e.in})
 		q.reached()

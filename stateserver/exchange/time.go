@@ -22,14 +22,20 @@ type queueTime struct {
 	done watermark.Mark
 	// endsLoading is the number of the watermark that told the client that the client's tables are fully loaded, or 0.
 	endsLoading uint64
+	// openTables has the senders of an as-of join's table that have not ended. It is nil for other operators.
+	openTables map[uint64]bool
 }
 
 // newQueueTime returns a queueTime for the senders of an assignment, in the order of their inlets.
 func newQueueTime(a *Assignment, inlets []*inlet) *queueTime {
 	inputs := map[uint64]watermark.Input{}
+	tables := map[uint64]bool{}
 	for _, e := range a.Inputs {
 		for _, s := range e.Subtasks {
 			in := watermark.Input{Source: e.ChainUID, Role: roleOf(e), Loads: e.Loads}
+			if in.Role == watermark.VersionedTable {
+				tables[s.ID] = true
+			}
 			if other, ok := inputs[s.ID]; ok { // a sender that is table and stream at once counts as a stream
 				in.Role = min(in.Role, other.Role)
 			}
@@ -43,7 +49,11 @@ func newQueueTime(a *Assignment, inlets []*inlet) *queueTime {
 	if a.MaxIdleLag > 0 {
 		least.KeepDataTime(watermark.None, a.MaxIdleLag)
 	}
-	return &queueTime{least: least, told: watermark.Mark{Time: watermark.None, Loading: least.Mark().Loading}, done: watermark.Start}
+	t := &queueTime{least: least, told: watermark.Mark{Time: watermark.None, Loading: least.Mark().Loading}, done: watermark.Start}
+	if len(tables) > 0 {
+		t.openTables = tables
+	}
+	return t
 }
 
 func roleOf(e coordinator.EdgeView) watermark.Role {
@@ -68,10 +78,25 @@ func (t *queueTime) come(in *inlet, m watermark.Mark) {
 	t.least.Set(in.index, m)
 }
 
+// `ended` records that a sender has sent its last record.
+func (t *queueTime) ended(in *inlet) {
+	if t != nil {
+		delete(t.openTables, in.sender)
+		t.come(in, watermark.Mark{Time: watermark.End})
+	}
+}
+
+// `current` returns the mark that applies to the next record.
+func (t *queueTime) current() watermark.Mark {
+	m := t.least.Mark()
+	m.TablesEnded = t.openTables != nil && len(t.openTables) == 0 && !m.Loading && m.Time != watermark.End
+	return m
+}
+
 // `due` reports whether a new watermark should be sent to the client. Normally only one watermark is outstanding at a time. If
 // `follows` is set, an input is about to be sent, and the watermark must precede that input regardless.
 func (t *queueTime) due(follows bool) bool {
-	return t != nil && t.least.Mark() != t.told && (follows || t.marks == t.passed)
+	return t != nil && t.current() != t.told && (follows || t.marks == t.passed)
 }
 
 // `tell` returns the next watermark for the client. Later barriers take effect once the client has forwarded that watermark. The
@@ -79,7 +104,7 @@ func (t *queueTime) due(follows bool) bool {
 func (q *queue) tell() watermark.Mark {
 	t := q.time
 	wasLoading := t.told.Loading
-	t.told = t.least.Mark()
+	t.told = t.current()
 	t.marks++
 	if wasLoading && !t.told.Loading {
 		// The watermark does not advance until the values that waited for the table are joined (rule T7).

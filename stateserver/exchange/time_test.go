@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
@@ -60,5 +62,25 @@ func TestT7_TimeStandsUntilWaitingValuesAreJoined(t *testing.T) {
 		target.wants("time at a cut while values are joined", target.TimeAt(2).Time, watermark.None)
 		target.WatermarkPassed(watermark.Start)
 		target.wants("time at a cut after that", target.TimeAt(2).Time, 100)
+	})
+}
+
+func TestX13_AsOfJoinLearnsThatItsTableHasEnded(t *testing.T) {
+	testRegion(t, 3, 1, hash, false, func(r *region) {
+		stream, table := r.onTarget, r.onTarget
+		stream.Subtasks, table.Subtasks = stream.Subtasks[:1], table.Subtasks[1:]
+		table.TableOf = holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF
+		r.eventTime = true
+		values, a, b := r.openSender(0, testEpoch+1), r.openSender(1, testEpoch+1), r.openSender(2, testEpoch+1)
+		target := &subtask{fakeClient: &fakeClient{}, t: t}
+		target.Port = r.net.nodes["a"].Open(Assignment{Subtask: 20, Epoch: testEpoch + 1, EventTime: true, Inputs: []coordinator.EdgeView{stream, table}}, target.fakeClient)
+		target.Begin()
+		defer func() { values.Close(); a.Close(); b.Close(); target.Close() }()
+		a.End()
+		synctest.Wait()
+		target.wants("watermarks while a sender of the table is left", len(target.marks), 0)
+		b.End()
+		synctest.Wait()
+		target.wants("watermarks after the table", target.marks, []watermark.Mark{{Time: watermark.None, TablesEnded: true}})
 	})
 }

@@ -255,7 +255,7 @@ func (t *heldTime) pushWatermark(m watermark.Mark) {
 	}
 	t.told, t.underWay, t.cutAt = m, append(t.underWay, m), m.Before(t.cutAt)
 	w := &holdfastv1.Watermark{FencingToken: t.x.hold.token, TimeMs: m.Time, DataTimeMs: m.DataTimeMs(), Idle: m.Idle, TablesLoading: m.Loading, Pause: t.ordered.pause}
-	w.StateNearLimit = t.room.full
+	w.StateNearLimit, w.TablesEnded = t.room.full, m.TablesEnded
 	if t.ordered.atEnd != watermark.None {
 		w.TimeAtEndMs = new(t.ordered.atEnd)
 	}

@@ -26,6 +26,8 @@ type Mark struct {
 	Vacant bool
 	// Loading is set while a table has not been read yet. It keeps time from advancing.
 	Loading bool
+	// TablesEnded is set in the mark for an as-of join whose table has delivered its last record.
+	TablesEnded bool
 	// `lags` is set if data time is earlier than Time. `data` then holds the data time.
 	lags bool
 	data int64

@@ -5187,6 +5187,8 @@ type Watermark struct {
 	DataTimeMs *int64 `protobuf:"zigzag64,6,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// A table upstream of this subtask has not been read yet in this attempt.
 	TablesLoading bool `protobuf:"varint,7,opt,name=tables_loading,json=tablesLoading,proto3" json:"tables_loading,omitempty"`
+	// The head of the chain is an as-of join, and no more records will come for its table in this attempt.
+	TablesEnded bool `protobuf:"varint,8,opt,name=tables_ended,json=tablesEnded,proto3" json:"tables_ended,omitempty"`
 	// Set if the subtask's state is near its size limit, so the client should stop storing further provisional inputs
 	// separately (docs/protocol.md, 16.8).
 	StateNearLimit bool `protobuf:"varint,20,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`
@@ -5269,6 +5271,13 @@ func (x *Watermark) GetDataTimeMs() int64 {
 func (x *Watermark) GetTablesLoading() bool {
 	if x != nil {
 		return x.TablesLoading
+	}
+	return false
+}
+
+func (x *Watermark) GetTablesEnded() bool {
+	if x != nil {
+		return x.TablesEnded
 	}
 	return false
 }
@@ -5791,7 +5800,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\tunordered\x18\x05 \x01(\bR\tunordered\x12\x16\n" +
 	"\x06vacant\x18\x06 \x01(\bR\x06vacantB\x13\n" +
 	"\x11_max_timestamp_msB\x14\n" +
-	"\x12_data_timestamp_ms\"\xb9\x02\n" +
+	"\x12_data_timestamp_ms\"\xdc\x02\n" +
 	"\tWatermark\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
@@ -5800,7 +5809,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x0etime_at_end_ms\x18\x05 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01\x12%\n" +
 	"\fdata_time_ms\x18\x06 \x01(\x12H\x01R\n" +
 	"dataTimeMs\x88\x01\x01\x12%\n" +
-	"\x0etables_loading\x18\a \x01(\bR\rtablesLoading\x12(\n" +
+	"\x0etables_loading\x18\a \x01(\bR\rtablesLoading\x12!\n" +
+	"\ftables_ended\x18\b \x01(\bR\vtablesEnded\x12(\n" +
 	"\x10state_near_limit\x18\x14 \x01(\bR\x0estateNearLimitB\x11\n" +
 	"\x0f_time_at_end_msB\x0f\n" +
 	"\r_data_time_ms\"\xc5\x01\n" +

@@ -878,7 +878,7 @@ class SplitTime(_message.Message):
     def __init__(self, split: _Optional[int] = ..., max_timestamp_ms: _Optional[int] = ..., at_end: _Optional[bool] = ..., data_timestamp_ms: _Optional[int] = ..., unordered: _Optional[bool] = ..., vacant: _Optional[bool] = ...) -> None: ...
 
 class Watermark(_message.Message):
-    __slots__ = ("fencing_token", "time_ms", "idle", "pause", "time_at_end_ms", "data_time_ms", "tables_loading", "state_near_limit")
+    __slots__ = ("fencing_token", "time_ms", "idle", "pause", "time_at_end_ms", "data_time_ms", "tables_loading", "tables_ended", "state_near_limit")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     TIME_MS_FIELD_NUMBER: _ClassVar[int]
     IDLE_FIELD_NUMBER: _ClassVar[int]
@@ -886,6 +886,7 @@ class Watermark(_message.Message):
     TIME_AT_END_MS_FIELD_NUMBER: _ClassVar[int]
     DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     TABLES_LOADING_FIELD_NUMBER: _ClassVar[int]
+    TABLES_ENDED_FIELD_NUMBER: _ClassVar[int]
     STATE_NEAR_LIMIT_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     time_ms: int
@@ -894,8 +895,9 @@ class Watermark(_message.Message):
     time_at_end_ms: int
     data_time_ms: int
     tables_loading: bool
+    tables_ended: bool
     state_near_limit: bool
-    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., pause: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., tables_loading: _Optional[bool] = ..., state_near_limit: _Optional[bool] = ...) -> None: ...
+    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., pause: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., tables_loading: _Optional[bool] = ..., tables_ended: _Optional[bool] = ..., state_near_limit: _Optional[bool] = ...) -> None: ...
 
 class WatermarkPassed(_message.Message):
     __slots__ = ("fencing_token", "time_ms", "idle", "data_time_ms", "state_near_limit")
