@@ -26,6 +26,9 @@ class Abroad(Typed):
         if self.name == "json":
             self.hold = self._json
 
+    def hold_all(self, values: list[Any]) -> list[Any]:
+        return list(map(self.hold, values))
+
     def _json(self, value: Any) -> bytes:
         try:
             text = _encode(value)

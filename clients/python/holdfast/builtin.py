@@ -37,8 +37,12 @@ class Builtin(Function):
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
         """Handles a timer of the current key. The domain is a TimeDomain or DATA_TIME."""
 
-    def quick(self, take: Each) -> Each:
-        """Returns the fastest function for handling each value. `take` works for any value."""
+    def quick(self, take: Each, argument: int = 0) -> Each:
+        """Returns the fastest function for handling each value of an input. `take` works for any value."""
+        return take
+
+    def bypass(self, take: Each) -> Each:
+        """Like `quick`, for a value from an earlier stage of the chain. `take` looks up the value's key, and then handles it."""
         return take
 
     def reads_values(self) -> bool:
@@ -55,6 +59,10 @@ class Builtin(Function):
         """Returns a function that handles many timers at once (see `timekeeper.Sweep`), or None if timers must be handled one by
         one.
         """
+        return None
+
+    def series(self) -> Callable[..., int] | None:
+        """Returns a function that handles consecutive timers with different times (see `timekeeper.Series`), or None."""
         return None
 
     def open(self, runtime_context: RuntimeContext) -> None:

@@ -55,8 +55,9 @@ def each(
     if isinstance(function, Builtin):
         function.connect(out, sides, own)
         operator.time.call, operator.time.sweep = marked(function.on_timer), marked(function.sweeper())
+        operator.time.series = marked(function.series())
         task.time.add(operator)
-        return marked(function.quick(call))
+        return marked(function.quick(call, argument))
     context, counts, emitted = ProcessContext(operator), task.totals.counts, task.totals.of(uid).output()
 
     def map_(value: Any) -> None:

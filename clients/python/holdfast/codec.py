@@ -23,6 +23,14 @@ UNTYPED = (None, dict, list, object, Any)
 log = logging.getLogger("holdfast")
 
 
+Together = Callable[[list[Any]], "list[Any] | None"]
+"""Converts many values at once. Returns None if the values have to be converted one by one, which also words any error."""
+
+
+def _not_together(_values: list[Any]) -> None:
+    return None
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Codec:
     """Encodes one type of values. `hold` converts a value into the immutable form that the working copy keeps, and `give`
@@ -36,6 +44,8 @@ class Codec:
     type: Any = None  # the class of values that are held as they are
     column: str = ""  # the struct format of 8-byte values, or s for strings
     untyped: bool = False  # the values are JSON without a declared type
+    hold_together: Together = _not_together
+    give_together: Together = _not_together
 
     def fits(self, values: list[Any]) -> bool:
         """Reports whether all values of the type can be stored."""
@@ -135,7 +145,22 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
         except (ValueError, TypeError, ArithmeticError, LookupError) as error:
             raise StateError(f"{state}: {error}") from error
 
-    return Codec("json", same, same, hold, give, untyped=type(json) is ExactJson)
+    return Codec(
+        "json", same, same, hold, give, untyped=type(json) is ExactJson,
+        hold_together=_attempted(json.keep_all), give_together=_attempted(json.give_all),
+    )
+
+
+def _attempted(convert: Together) -> Together:
+    """Wraps a conversion of many values so that it returns None instead of raising an error."""
+
+    def attempt(values: list[Any]) -> list[Any] | None:
+        try:
+            return convert(values)
+        except Exception:
+            return None
+
+    return attempt
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:

@@ -12,6 +12,7 @@ from ._proto import job_pb2 as job
 from .changes import Change, Delete
 from .copies import UNCHANGING
 from .crossing import Typed
+from .errors import TooLargeError, blame
 from .formats import Properties, properties_of
 from .rows import NULL
 from .rowvalues import to_json, to_row
@@ -97,6 +98,8 @@ class ConnectorSink:
 
     def row(self, value: Any) -> SerializedRow:
         """Serializes a value for a sink that appends."""
+        if type(value) is dict and not self._takes_text:
+            return SerializedRow(to_json(value))
         ((_, row),) = self._cells(value)
         return SerializedRow(row or b"")
 
@@ -164,15 +167,29 @@ class RowOutput(HostOutput):
         stamp, time = withdrawal
         super()._put(ProducerRecord(None, headers=[header_of(stamp, time, self._lag)], timestamp=time))
 
+    def put_serialized(self, row: Any) -> None:
+        """Like `put`, for a row that `final` has passed on, and that therefore has no stamp."""
+        if type(row) is not SerializedRow:  # it was in flight before the sink had a `final`
+            return self.put(row)
+        try:
+            self._put_timed(None, row, self._time and self._time())
+        except TooLargeError as error:
+            blame(error, self._uid)
+            raise
+
     def _put(self, result: Cells) -> None:
         if self._time is None:
             for cells in result:
                 super()._put(cells)
             return
         time, label = self._time(), self._label and self._label()
-        headers = [header_of(label.stamp, time or 0, self._lag)] if label and label.stamp else ()
+        if label and label.stamp:
+            headers = [header_of(label.stamp, time or 0, self._lag)]
+            for key, value in result:
+                super()._put(ProducerRecord(value, key, headers=headers, timestamp=time))
+            return
         for key, value in result:
-            super()._put(ProducerRecord(value, key, headers=headers, timestamp=time))
+            self._put_timed(key, value, time)
 
     def _check(self, record: ProducerRecord) -> int:
         """Keeps the timestamp as it is: only Kafka refuses times before 1970 or in the future."""

@@ -13,7 +13,7 @@ from .calls import ASYNC_CAPACITY, columns, each
 from .changes import changed_type, has_fields, table_key
 from .codec import SCALARS
 from .committed import Committed, CommittedSink
-from .connectorsink import ConnectorSink, RowsCrossing, SerializedRow
+from .connectorsink import ConnectorSink, RowOutput, RowsCrossing, SerializedRow
 from .crossing import Crossing, Pickled, Typed, arrived
 from .descriptors import StateDescriptor
 from .elsewhere import leave
@@ -330,9 +330,10 @@ class DataStream:
         row can be stored and any later version of the program can read the row."""
 
         def row_of(value: Any) -> SerializedRow:
-            return sink.sink.row(value if serializer is None else serializer(value))  # type: ignore[no-any-return]
+            return sink.sink.row(serializer(value))  # type: ignore[no-any-return,misc]
 
-        rows = operate(self._env, "Map", row_of, f"{sink.uid}-rows", self._without_keys())
+        serialize = sink.sink.row if serializer is None else row_of
+        rows = operate(self._env, "Map", serialize, f"{sink.uid}-rows", self._without_keys())
         rows._node.name = f"Serialize: {sink.uid}"
         codec = RowsCrossing(rows._node.uid)
         final = rows._final(Final(codec, for_sink=True), f"{sink.uid}-final", codec)
@@ -364,7 +365,8 @@ class DataStream:
             stage = behind or Stage(Operator(node.uid, False, task), None, None)
             if node.uid in task.published.ids:
                 stage.publishes()
-            put = task.function_times.marked(output.put, node.uid)
+            is_serialized = all(given.node.serves is node for given in node.inputs) and isinstance(output, RowOutput)
+            put = task.function_times.marked(output.put_serialized if is_serialized else output.put, node.uid)
             if behind is not None:
                 return put
             stage.call = put
@@ -622,15 +624,18 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
         if behind is not None and not operator.keyed:
             return each(kind, operator, opened, node.connect(task, behind), node.sides(task, behind), given.argument, shares)
         stage = task.made[given] = Stage(operator, given.selector, behind)
+        if isinstance(opened, Builtin):
+            stage.combine = task.function_times.marked(opened.combiner(given.argument), node.uid)
         if behind is None:
             task.stages.append(stage)
             stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
             if isinstance(opened, Builtin):
-                stage.combine = task.function_times.marked(opened.combiner(given.argument), node.uid)
                 stage.reads_values = opened.reads_values()
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
-        return stage.collect if behind is None else stage.each
+        if behind is None:
+            return stage.collect
+        return opened.bypass(stage.each) if isinstance(opened, Builtin) else stage.each
 
     node.build = build
     return DataStream(env, node)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Sequence
-from itertools import accumulate, pairwise
+from collections.abc import Callable, Iterable, Sequence
+from itertools import accumulate, pairwise, repeat
+from operator import add
 from typing import Any
 
 from ._proto import operator_pb2 as pb
@@ -18,6 +19,7 @@ from .sinks import BATCH_BYTES, RECORD_BYTES, Output, Published
 from .stages import Each, Stage
 from .stamps import Label, Withdrawal
 from .task import Task
+from .timerkeys import SIGN
 from .workingcopy import Missing
 
 WIDEST = 4  # the maximum size of a character in bytes
@@ -40,6 +42,7 @@ class EdgeOutput(Output):
         self._came = Came([], [], [])
         self._ends: list[int] = []  # the ends of the complete batches
         self._bytes = 0  # of the newest
+        self._room = 0  # the size limit of a batch, when `add_one` last looked it up
 
     def __len__(self) -> int:
         return len(self.rows)
@@ -62,8 +65,10 @@ class EdgeOutput(Output):
 
     def add_one(self, value: Any, key: Any, target: int | None, size: int, came: tuple[int, Any, int]) -> None:
         """Emits one record. Its key and its target are None if the edge has none."""
-        if self.rows and self._bytes + size > self._published.room:
-            self._end_batch()
+        if self._bytes + size > self._room:
+            self._room = self._published.room
+            if self.rows and self._bytes + size > self._room:
+                self._end_batch()
         self.rows.append(value)
         if key is not None:
             self._keys.append(key)
@@ -200,10 +205,8 @@ class EdgeStage(Stage):
 
     def look_up(self) -> Missing:
         """Measures the values, which are final now. An edge has no state to look up."""
-        sizes = _sizes(self.values)
-        if self.keys:
-            sizes = list(map(int.__add__, sizes, _sizes(self.keys)))
-        self._ends = [0, *accumulate(map(RECORD_BYTES.__add__, sizes))]
+        sizes = map(add, _sizes(self.values), repeat(RECORD_BYTES))
+        self._ends = list(accumulate(map(add, sizes, _sizes(self.keys)) if self.keys else sizes, initial=0))
         return []
 
     def reach(self, start: int, stop: int) -> int:
@@ -234,12 +237,18 @@ class EdgeStage(Stage):
         uid = self._from_uid
         try:
             target = None if self._partitioner is None else self._target(value)
-            held, key = self._hold(value), None
-            size, uid = RECORD_BYTES + (len(held) if type(held) in SIZED else 8), self._to_uid
+            held = self._codec.hold(value)
+            key: Any = None
+            size = len(held) if type(held) in SIZED else 8
+            if size * WIDEST > self._value_bytes:
+                self._check(held, value)
+            uid = self._to_uid
             if self.selector is not None:
-                key = self._key(value)
+                key = self.selector(value)
+                if not (type(key) is self.operator.keys.plain_text and len(key) <= self._key_bytes and key.isascii()):
+                    key = self._held_key(key)
                 size += len(key) if type(key) in SIZED else 8
-            self.output.add_one(held, key, target, size, self.task.came())
+            self.output.add_one(held, key, target, RECORD_BYTES + size, self.task.came())
         except USER_CODE as error:
             blame(error, uid)
             raise
@@ -254,12 +263,17 @@ class EdgeStage(Stage):
         return keys
 
     def _key(self, value: Any) -> Any:
-        key = self.operator.keys.one(self.selector(value))  # type: ignore[misc]
+        return self._held_key(self.selector(value))  # type: ignore[misc]
+
+    def _held_key(self, key: Any) -> Any:
+        key = self.operator.keys.one(key)
         if not (type(key) is str and len(key) <= self._key_bytes and key.isascii()):
             self._check_key(key)
         return key
 
     def _check_key(self, key: Any) -> None:
+        if type(key) is int and -SIGN <= key < SIGN:
+            return
         ((size,), _), limit = self.operator.keys.pack([key]), self.limits.key_bytes
         if size > limit:
             raise TooLargeError(f"a key has {size} bytes, but at most {limit} are allowed")
@@ -323,6 +337,6 @@ class OriginStage(EdgeStage):
         self.output.add_one(held, key, target, RECORD_BYTES + sum(_sizes([held])), self.task.came())
 
 
-def _sizes(held: Sequence[Any]) -> list[int]:
+def _sizes(held: Sequence[Any]) -> Iterable[int]:
     """Returns the approximate sizes of held values, counting each character as one byte."""
-    return list(map(len, held)) if held and type(held[0]) in SIZED else [8] * len(held)
+    return map(len, held) if held and type(held[0]) in SIZED else repeat(8, len(held))

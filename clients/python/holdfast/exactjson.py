@@ -15,8 +15,9 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
+from itertools import chain
 from math import isfinite
-from operator import index
+from operator import index, itemgetter
 from typing import Any, NamedTuple
 from uuid import UUID
 
@@ -137,6 +138,34 @@ def plain(value: Any) -> bool:
     return True
 
 
+def all_plain(values: list[Any], depth: int = 2) -> bool:
+    """Reports whether `plain` holds for all values. It checks the values level by level, in loops that run in C, down to the
+    given depth of lists and dicts."""
+    kinds = set(map(type, values))
+    if kinds <= ATOMS:
+        return float not in kinds or all_finite(values)
+    if depth and kinds == {list}:
+        return all_plain(list(chain.from_iterable(values)), depth - 1)
+    if depth and kinds == {dict}:
+        return has_text_keys(values) and all_plain(list(chain.from_iterable(map(dict.values, values))), depth - 1)
+    return all(map(plain, values))
+
+
+def all_finite(values: Iterable[Any]) -> bool:
+    """Reports whether the floats among the values are finite."""
+    return all(map(isfinite, filter(float.__instancecheck__, values)))
+
+
+def has_text_keys(dicts: Iterable[dict[Any, Any]]) -> bool:
+    """Reports whether all keys of the dicts are plain strings."""
+    return set(map(type, chain.from_iterable(dicts))) <= {str}
+
+
+def any_extended(texts: Iterable[bytes]) -> bool:
+    """Reports whether one of the texts is extended JSON."""
+    return MARK in bytes(map(itemgetter(0), texts))
+
+
 def loads(text: bytes) -> Any:
     """Parses JSON. It also accepts NaN and Infinity, which are not JSON but which Python writes."""
     try:
@@ -177,6 +206,14 @@ class ExactJson:
             return decode(text)  # `loads`, without a call
         except msgspec.DecodeError:
             return json.loads(text)
+
+    def keep_all(self, values: list[Any]) -> list[bytes] | None:
+        """Encodes many values at once. Returns None if the values need `keep`."""
+        return list(map(encode, values)) if all_plain(values) else None
+
+    def give_all(self, texts: list[bytes]) -> list[Any] | None:
+        """Decodes many values at once. Returns None if the texts need `give`."""
+        return None if any_extended(texts) else list(map(decode, texts))
 
     def form(self, kind: type) -> Form | None:
         return self._forms.get(kind)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from .builtin import Builtin
+from .builtin import Builtin, Each
 from .crossing import Crossing
 from .failures import Unit
 from .functions import RuntimeContext
@@ -40,6 +40,18 @@ class Final(Builtin):
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
         self._inputs = Inputs(self._operator)
+
+    def bypass(self, take: Each) -> Each:
+        """Passes on a value without a label, which needs no key and no state."""
+        task, origins, counts, emitted = self._task, self._task.origins, self._counts, self._emitted
+
+        def handle(value: Any) -> None:
+            if task.label is not PLAIN and (task.label is not None or origins.has_labels):
+                return take(value)
+            counts[emitted] += 1
+            self._out(value)
+
+        return take if task.copy.co_partitioned else handle
 
     def process_element(self, value: Any) -> None:
         label = self._label()

@@ -26,6 +26,7 @@ class Flow:
     own_lag: int = 0  # the same for this operator's own results
     stamps: bool = False  # an operator downstream needs the stamps of its output
     feeds_event_time: bool = False  # its output can reach an event-time window or join
+    any_order: bool = False  # the order of its output changes only the order in which sinks append rows
 
 
 def _kind(node: Any) -> Any:
@@ -50,6 +51,13 @@ def _is_stateless(node: Any) -> bool:
 def passes_on(node: Any, given: Any) -> bool:
     """Reports whether the stamps and withdrawals of an input are passed on to the operator's output."""
     return _is_stateless(node) or _kind(node) == job.OPERATOR_KIND_TABLE_JOIN and not given.table
+
+
+def _takes_any_order(node: Any, given: Any) -> bool:
+    """Reports whether the order of an input changes only the order in which sinks append rows."""
+    if node.sink is not None:
+        return bool(getattr(node.sink, "appends", bool)())
+    return node.flow.any_order and (node.serves is not None or passes_on(node, given))
 
 
 def is_provisional(given: Any) -> bool:
@@ -84,10 +92,11 @@ def plan(node: Any, strict: bool) -> None:
 
 def route(nodes: Sequence[Any]) -> None:
     """Finds the inputs whose stamps a later operator needs. Count windows and processing-time windows need stamps to distinguish
-    a new result from a revision that has passed through a keyed function."""
+    a new result from a revision that has passed through a keyed function. Also finds the outputs whose order does not matter."""
     for node in reversed(nodes):
         flow = node.flow
         flow.stamps = any(given.stamped for _, given in node.consumers)
+        flow.any_order = bool(node.consumers) and all(_takes_any_order(*consumer) for consumer in node.consumers)
         for given in node.inputs:
             needed = flow.takes_withdrawals or flow.definition is not None or flow.stamps and passes_on(node, given)
             given.stamped = given.provisional and needed

@@ -5,19 +5,23 @@ from __future__ import annotations
 import dataclasses
 import struct
 from collections.abc import Callable, Iterable
-from types import GeneratorType
+from types import GeneratorType, NoneType
 from typing import Any
 
 from .builtin import Builtin
 from .changes import row_in
-from .errors import StateError
+from .codec import same
+from .errors import USER_CODE, StateError
 from .failures import Unit
 from .functions import OutputTag, RuntimeContext, default_name
 from .provisional import Input, Inputs, Results
 from .stamps import PLAIN, Label
 from .totals import moment
+from .windowstate import Values
+from .workingcopy import Entry
 
 LEFT_SIDE, RIGHT_SIDE = 0, 1  # the first byte of a provisional input
+NOT_ONE_VALUE = frozenset((NoneType, GeneratorType, tuple))  # a tuple may be meant for a side output
 _STORED = struct.Struct(">BQ")
 
 
@@ -74,6 +78,17 @@ class Joining(Builtin):
     def _open_states(self, runtime_context: RuntimeContext) -> None:
         raise NotImplementedError
 
+    def _hold_all(self, side: Values, values: list[Any]) -> list[Any] | None:
+        """Returns values in the form in which a side holds them, or None if storing one of the values could fail."""
+        return side.hold_all(values) if self._task.copy.divides else None
+
+    def _turn_to(self, entry: Entry) -> None:
+        """Makes a key current while a batch is combined. The entry belongs to the operator's first state."""
+        operator = self._operator
+        operator.key = entry.key
+        for table in operator.tables:
+            table.current = table.entries[entry.key]
+
     def _joined(self, left: Any, right: Any, time: int) -> None:
         """Joins one pair, as a unit. The function gets copies if the unit may be tried again or become a dead letter."""
         pair = self._pair if self._task.tolerance is None else self._pair_of_copies
@@ -90,17 +105,35 @@ class Joining(Builtin):
 
     def _joined_all(self, lefts: Iterable[Any], rights: Iterable[Any], time: int) -> None:
         """Joins pairs of one time that share no value and whose results are final, each as a unit."""
-        task, run, operator, describe = self._task, self._run, self._operator, self._describe
-        pair = self._pair if task.tolerance is None else self._pair_of_copies
-        before, task.label = task.label, PLAIN
+        task = self._task
+        before = task.label, task.at
+        task.label, task.at = PLAIN, time
         try:
+            if task.tolerance is None:
+                return self._joined_without_undo(lefts, rights, time)
             for left, right in zip(lefts, rights):
-                run(operator, describe, pair, left, right, time)
+                self._run(self._operator, self._describe, self._pair_of_copies, left, right, time)
         finally:
-            task.label = before
+            task.label, task.at = before
+
+    def _joined_without_undo(self, lefts: Iterable[Any], rights: Iterable[Any], time: int) -> None:
+        """Joins pairs in a program that any failure ends, where a pair needs to be a unit only once it has failed."""
+        function, counts, emitted, own, out = self._join.function, self._counts, self._emitted, self._own, self._out
+        for left, right in zip(lefts, rights):
+            try:
+                result = function(left, right)
+                if type(result) in NOT_ONE_VALUE:
+                    self._put_result(result, time)
+                else:
+                    counts[emitted] += 1
+                    out(result if own is same else own(result))
+            except USER_CODE as error:
+                self._task.units.fail(error, self._operator, self._describe(left, right, time))
 
     def _pair(self, left: Any, right: Any, time: int) -> None:
-        result = self._join.function(left, right)
+        self._put_result(self._join.function(left, right), time)
+
+    def _put_result(self, result: Any, time: int) -> None:
         if result is not None:
             self._put_out(result if type(result) is GeneratorType else (result,), time)
 

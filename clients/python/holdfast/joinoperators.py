@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
-from itertools import groupby
-from operator import itemgetter
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any
 
 from ._proto import job_pb2 as job
+from .builtin import Each
 from .changes import Change, applied
-from .codec import UNTYPED
+from .codec import UNTYPED, same
 from .descriptors import MapStateDescriptor, ValueStateDescriptor
+from .errors import USER_CODE
 from .functions import RuntimeContext
-from .joining import LEFT_SIDE, RIGHT_SIDE, Join, Joining, place_of, stored_at
+from .joining import LEFT_SIDE, NOT_ONE_VALUE, RIGHT_SIDE, Join, Joining, place_of, stored_at
+from .origins import UNTIMED
 from .provisional import FINAL, Admission, Input, is_input_timer
 from .stamps import PLAIN, REVISION, Label, Place, Stamp
 from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING, TimeDomain
@@ -27,6 +29,7 @@ IS_REVISION, IS_REQUESTED = 1, 2  # flags in the second byte of a provisional va
 REVISE, JOIN = "revise:", "join:"  # prefixes of timer names
 STEPS = 8  # expired values are discarded this many times per interval length
 REMEMBERED_MISSES = 4096
+REMEMBERED_ROWS = 1024
 
 
 class IntervalJoin(Joining):
@@ -237,6 +240,37 @@ class TableJoin(Joining):
         elif (row := self._row.get(True)) is not None or self._takes_miss():
             self._pair(value, row, self._time.timestamp())  # the record has only this pair, so it fails as a record
 
+    def quick(self, take: Each, argument: int = 0) -> Each:
+        """Joins a value whose key has a row with as few calls as possible, and passes other values to `take`."""
+        if argument != 1 or self._has_former:
+            return take
+        clock, function, own, counts, emitted = self._time, self._join.function, self._own, self._counts, self._emitted
+        row_of_key = self._row._reader(True)
+
+        def handle(value: Any) -> None:
+            if clock.loading or (row := row_of_key()) is None:
+                return take(value)
+            result = function(value, row)
+            if type(result) in NOT_ONE_VALUE:
+                return self._put_result(result, clock.timestamp())
+            counts[emitted] += 1
+            self._out(result if own is same else own(result))
+
+        return handle
+
+    def combiner(self, argument: int = 0) -> Callable[..., bool] | None:
+        return self._wait_all if argument == 1 and not self._has_former else None
+
+    def _wait_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
+        """Stores values without labels while the table is read. The values of one key share a timer."""
+        if not self._time.loading or min(times) == UNTIMED or (held := self._hold_all(self._waiting, values)) is None:
+            return False
+        for entry, runs in _runs(entries, times, held).items():
+            self._turn_to(entry)
+            self._waiting.extend_all(runs)
+            self._time.set_timer(TimeDomain.EVENT_TIME, PENDING, "")
+        return True
+
     def _wait(self, value: Any, time: int, label: Label | None) -> None:
         admitted, revision = self._inputs.admit(label, time), label is not None and label.revision
         if admitted.outdated:
@@ -321,7 +355,10 @@ class TableJoin(Joining):
 class TableJoinAsOf(Joining):
     """Joins each value with the row that was current for the value's key at the value's timestamp, once the watermark has reached
     that time. If data time has not reached that time yet, the value stays in state with a flag, and is joined again if the
-    matching row changes."""
+    matching row changes.
+
+    Once the table has ended, a value waits only so that results leave in the order of time. If nothing downstream depends on that
+    order, the value is joined at once."""
 
     def definition(self) -> job.OperatorDefinition:
         return _table_definition(job.OPERATOR_KIND_TABLE_JOIN_AS_OF, self._join)
@@ -355,22 +392,77 @@ class TableJoinAsOf(Joining):
         if self._results.stale:
             self._results.end()
 
+    def _may_join_at_once(self) -> bool:
+        """Reports whether values need not wait once the table has ended."""
+        operator = self._operator
+        return operator.flow.any_order and operator.uid == self._task.uid and not (self._has_former or self._inputs.exist)
+
+    def take_times(self, times: Sequence[int]) -> None:
+        """Receives the timestamps of the next values, for `quick`. A value with a label has the lowest possible timestamp."""
+        self._next_time = iter(times).__next__
+
+    def quick(self, take: Each, argument: int = 0) -> Each:
+        """Joins a value at once if the table has ended, and passes other values to `take`."""
+        if argument != 1 or not self._may_join_at_once():
+            return take
+        task, clock, keeper, table = self._task, self._time, self._task.time, self._operator.tables[0]
+        function, own, counts, emitted = self._join.function, self._own, self._counts, self._emitted
+        makers: dict[tuple[Entry, int], Callable[[], Any]] = {}  # of the rows for recent keys and times
+
+        def handle(value: Any) -> None:
+            time = self._next_time()
+            if not keeper.tables_ended or time <= clock.reached or value is None:
+                return take(value)
+            if (make := makers.get((table.current, time))) is None:
+                if len(makers) == REMEMBERED_ROWS:
+                    makers.clear()
+                make = makers[table.current, time] = self._rows.latest_maker(time + 1)
+            if (row := make()) is None and not self._join.left:
+                return
+            task.at, task.label, task.several = time, PLAIN, True  # like a result that has waited, this one names no record
+            try:
+                if task.tolerance is not None:
+                    return self._joined(value, row, time)
+                result = function(value, row)
+                if type(result) in NOT_ONE_VALUE:
+                    return self._put_result(result, time)
+                counts[emitted] += 1
+                self._out(result if own is same else own(result))
+            finally:
+                task.at, task.label, task.several = None, None, False
+
+        return handle
+
     def combiner(self, argument: int = 0) -> Callable[..., bool] | None:
-        return self._take_many if argument == 1 and not self._has_former else None
+        return None if self._has_former else self._take_many if argument == 1 else self._take_rows
 
     def _take_many(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
         """Stores values that are all ahead of the watermark. The values of one key and time share a search and a timer."""
-        reached = self._time.reached
-        if min(times) <= reached or not self._task.copy.divides or (held := self._waiting.hold_all(values)) is None:
+        if self._task.time.tables_ended and self._may_join_at_once():
             return False
-        runs: defaultdict[tuple[Entry, int], list[Any]] = defaultdict(list)
-        for place, cell in zip(zip(entries, times), held):
-            runs[place].append(cell)
-        operator = self._operator
-        for (entry, time), cells in runs.items():
-            operator.key, operator.tables[0].current = entry.key, entry
-            self._waiting.extend(time, cells)
-            self._wake(time, reached)
+        if min(times) <= self._time.reached or (held := self._hold_all(self._waiting, values)) is None:
+            return False
+        for entry, runs in _runs(entries, times, held).items():
+            self._turn_to(entry)
+            self._waiting.extend_all(runs)
+            self._time.set_event_timers(runs)
+        return True
+
+    def _take_rows(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
+        """Stores versions of rows that are all ahead of the watermark, unless one of them builds on the previous version."""
+        if min(times) <= self._time.reached or self._operator.keys.has_null or Change in set(map(type, values)):
+            return False
+        try:
+            rows = list(map(self._join.row, values))
+        except USER_CODE:
+            return False  # the error recurs later, with the record that causes it
+        if (held := self._hold_all(self._rows, [[] if row is None else [row] for row in rows])) is None:
+            return False
+        for entry, runs in _runs(entries, times, held).items():
+            self._turn_to(entry)
+            for time, cells in runs.items():
+                self._rows.add_held(time, 0, cells[-1])
+            self._time.set_event_timers([max(runs)])  # one timer discards all previous rows
         return True
 
     def _admit(self, label: Label, time: int) -> Admission:
@@ -457,17 +549,42 @@ class TableJoinAsOf(Joining):
             self._join_all(time)
             self._time.set_timer(DATA_TIME, time, "")
         else:
-            for at, taken in groupby(self._waiting.take(FIRST, time + 1), itemgetter(0)):
-                self._join_finally(at, [item for item in taken if item[1] < FLAGGED])
-            self._give_up(time)
+            self._join_finally(FIRST, time)
+            self._discard(time)
 
-    def _join_finally(self, time: int, items: list[tuple[int, int, Any]]) -> None:
-        """Emits the first results of values that have left the state, and that share a time and therefore a row."""
-        if self._results.may_change(time):
-            for _, number, value in items:
-                self._put(time, number, value, False)
-        elif items and ((rows := self._rows.latest(time + 1, len(items)))[0] is not None or self._join.left):
-            self._joined_all(map(itemgetter(2), items), rows, time)
+    def _join_finally(self, start: int, last: int) -> None:
+        """Emits the first results of the values in an inclusive range that data time has passed. The values stay in state."""
+        for time, held in self._waiting.runs(start, last + 1):
+            if self._results.may_change(time):
+                for _, number, value in self._waiting.items(time, time + 1)[: len(held)]:
+                    self._put(time, number, value, False)
+            elif (rows := self._rows.latest(time + 1, len(held)))[0] is not None or self._join.left:
+                self._joined_all(self._waiting.give_all(held), rows, time)
+
+    def _discard(self, last: int) -> None:
+        """Discards the values up to a time, and the rows that later values do not need."""
+        self._waiting.remove(FIRST, last + 1)
+        self._give_up(last)
+
+    def series(self) -> Callable[..., int] | None:
+        return None if self._has_former else self._reach_all
+
+    def _reach_all(self, timers: Iterable[tuple[int, Any]]) -> int:
+        """Like `_reach` for consecutive timers that data time has passed, but discards only once for each key."""
+        operator, task, events = self._operator, self._task, self._task.time.events
+        lasts: dict[Any, int] = {}
+        done = 0
+        for time, key in timers if self._inputs.is_empty() else ():
+            operator.hand(key, task)
+            task.at = time
+            self._join_finally(lasts[key] + 1 if key in lasts else FIRST, time)
+            lasts[key], done = time, done + 1
+            if events:
+                break
+        for key, time in lasts.items():
+            operator.hand(key, task)
+            self._discard(time)
+        return done
 
     def _join_all(self, time: int, again: bool = False) -> None:
         """Joins the waiting values with the given timestamp. With `again`, values that have already been joined are joined again.
@@ -516,6 +633,14 @@ class TableJoinAsOf(Joining):
         for former, deleted in (self._former_rows, False), (self._former_deleted, True):
             for time, _, row in former.take_all() if former.exists() else ():
                 self._rows.add(time, 0, [] if deleted else [row])
+
+
+def _runs(entries: Sequence[Entry], times: Sequence[int], held: list[Any]) -> dict[Entry, dict[int, list[Any]]]:
+    """Groups the held values of a batch by key, and then by time."""
+    runs: defaultdict[Entry, defaultdict[int, list[Any]]] = defaultdict(partial(defaultdict, list))
+    for entry, time, cell in zip(entries, times, held):
+        runs[entry][time].append(cell)
+    return dict(runs)
 
 
 def _table_definition(kind: Any, join: Join) -> job.OperatorDefinition:

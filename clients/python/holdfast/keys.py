@@ -189,6 +189,7 @@ class Keys:
         self.stored = "string" if stored == "bytes" else stored
         self.codec = BYTES
         self.known_type: type | None = None  # the type of all keys, or None before the first key
+        self.plain_text: type[str] | None = None  # str, if the keys are strings that need no conversion
         self._held: set[type] = set()
         self._encode: Callable[[Any], Any] = BYTES.encode
         self._decode: Callable[[Any], Any] = BYTES.decode
@@ -212,7 +213,7 @@ class Keys:
             self._named.add(kind)
             encode, decode = self._encode, same if self._held else self._decode
             members = {encode(member): member for member in kind} if issubclass(kind, Enum) else {}
-            self._held = set()
+            self._held, self.plain_text = set(), None
             self._encode = lambda key: encode(key if type(key) is kind else kind(key))
             self._decode = lambda held: members[held] if held in members else kind(decode(held))
 
@@ -306,6 +307,7 @@ class Keys:
         self.stored = stored
         if type_ in (str, bytes, int):
             self.codec, self._held = SCALARS[type_], {type_}
+            self.plain_text = str if type_ is str else None
             self._encode = operator.index if type_ is int else type_
         elif type_ in (float, bool):
             self._encode, self._decode = KEY_CODECS[type_].encode, KEY_CODECS[type_].decode

@@ -246,16 +246,17 @@ class Origins:
 
     def columns(self, splits: list[Any], offsets: list[int], stamped: bool) -> dict[str, Any]:
         """Returns the origin columns of a batch for other subtasks. Stamps are omitted unless the edge is `stamped`."""
-        numbers = dict.fromkeys(splits)
+        numbers = dict.fromkeys(splits[:1] if splits.count(splits[0]) == len(splits) else splits)
         if not stamped and Label in map(type, numbers):
             splits = [split if type(split) is int else REVISED if split.revision else NOWHERE for split in splits]
             numbers = dict.fromkeys(splits)
         if list(numbers) == [NOWHERE]:
             return {}
+        if len(numbers) == 1:
+            first = offsets[0]
+            return {"origins": [self._origin_of(splits[0], first)], "record_offsets": [offset - first for offset in offsets]}
         starts: dict[Any, int] = dict(zip(reversed(splits), reversed(offsets)))  # the offset of each split's first record
         origins = [self._origin_of(number, starts[number]) for number in numbers]
-        if len(numbers) == 1:
-            return {"origins": origins, "record_offsets": [offset - offsets[0] for offset in offsets]}
         at = {number: i for i, number in enumerate(numbers)}
         return {
             "origins": origins, "record_origins": list(map(at.__getitem__, splits)),

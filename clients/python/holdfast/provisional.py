@@ -211,6 +211,10 @@ class Inputs:
         if self.exist:
             self._task.withdrawals.takers[operator.uid] = self._index.withdraw
 
+    def is_empty(self) -> bool:
+        """Reports whether no key has provisional inputs."""
+        return not self.exist or self._index.is_empty()
+
     def admit(self, label: Label | None, time: int) -> Admission:
         """Decides how to treat the current value, based on the value's label. The value is final once data time has reached
         `time`.

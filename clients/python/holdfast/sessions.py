@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
 from functools import reduce
+from itertools import takewhile
 from typing import Any
 
 from .provisional import Input
@@ -11,7 +13,7 @@ from .timers import BEGIN_OF_TIME, EVENT_TIME
 from .timewindows import SessionWindows, TimeWindow
 from .windowkinds import grouped, rows_by
 from .windowoperators import EARLY, Occasion, Span, WindowOperator
-from .windowstate import SESSION, Parts
+from .windowstate import FEW_PARTS, SESSION, Parts
 from .workingcopy import Entry
 
 Session = tuple[int, int]
@@ -34,8 +36,8 @@ def _merge(sessions: Iterable[Session], start: int, end: int) -> Merged:
 def _merge_parts(held: Parts, start: int, end: int) -> Merged:
     """Like `_merge`, for the stored sessions."""
     joined = []
-    for part, (until, _) in held.items():
-        if part <= end and start <= until:
+    for part in held.around(start, end):
+        if part <= end and start <= (until := held[part][0]):
             joined.append((part, until))
     if not joined:
         return (start, end), joined
@@ -159,10 +161,16 @@ class Sessions(WindowOperator):
             sessions = [session for session in sessions if session not in joined] + [whole]
         return sorted(sessions)
 
+    def _ascending(self, held: Parts) -> Iterable[Session]:
+        """Like `_sessions`, for a caller that needs only the earliest sessions. The caller may drop each session that it gets."""
+        if self._inputs.exist and self._inputs.first_time() is not None or len(held) <= FEW_PARTS:
+            return self._sessions(held)
+        return ((start, held[start][0]) for start in held.ascending())
+
     def _take(self, value: Any, time: int) -> None:
         reached, held = self._reached(), self._state.to_change()
         part, parts = whole, joined = _merge_parts(held, time, time + self._windows.gap)
-        if self._inputs.exist:
+        if self._inputs.exist and self._inputs.first_time() is not None:
             whole, joined = _merge(self._sessions(held), time, time + self._windows.gap)
         start, last, next_ = part[0], whole[1] - 1, self._next_of(whole[1], reached)
         if self._given_up(last, reached):
@@ -182,7 +190,8 @@ class Sessions(WindowOperator):
         elif next_ <= reached:
             held.changed |= {start}
             self._revise_later("")
-            self._note_kept(held, sum(end - 1 + self._lateness <= reached for end, _ in held.values()), held[start][1])
+            closed = bisect_left(held.starts(), True, key=lambda other: held[other][0] - 1 + self._lateness > reached)
+            self._note_kept(held, closed, held[start][1])
         self._keep(held, held[start][1])
         if last <= reached < next_:
             self._put_session(held, whole, Occasion(revision=True, optional=True))
@@ -271,7 +280,7 @@ class Sessions(WindowOperator):
         results are withdrawn.
         """
         start, end = session
-        own = [start] if not self._inputs.exist else sorted(part for part in held if start <= part < end)
+        own = [start] if not self._inputs.exist else held.between(start, end)
         if held.changed:
             held.changed -= set(own)
         if held.notes and (replaces := sorted(note for note in held.notes if _overlap(note, session))):
@@ -298,7 +307,9 @@ class Sessions(WindowOperator):
         super().on_timer(timestamp, domain, name)
 
     def _over(self, held: Parts, at: int) -> None:
-        for session in self._sessions(held):
+        for session in self._ascending(held):
+            if session[0] > at:
+                break
             if session[1] - 1 != at:
                 continue
             if self._plan.early and not self._is_stale(held, session):
@@ -320,12 +331,14 @@ class Sessions(WindowOperator):
 
     def _tidy(self, held: Parts, reached: int) -> None:
         nexts, closed, like = [], 0, None
-        for session in self._sessions(held):
+        for session in self._ascending(held):
             start, end = session
             if end - 1 <= reached and self._given_up(end - 1, reached):
                 self._drop(held, session)
             elif (next_ := self._next_of(end, reached)) > reached:
                 nexts.append(next_)
+                if end - 1 > reached:
+                    break  # later sessions end even later
             else:
                 if not closed or next_ == reached:
                     self._wake(next_, reached)
@@ -345,7 +358,9 @@ class Sessions(WindowOperator):
             self._values.remove(start, end)
 
     def _revise(self, held: Parts, name: str) -> None:
-        reached, sessions = self._time.reached, self._sessions(held)
+        reached = self._time.reached
+        last = max([reached, *(end for _, end in held.notes)])
+        sessions = list(takewhile(lambda session: session[0] <= last, self._ascending(held)))
         for session in sessions:
             pending = session[1] - 1 + self._lateness <= reached and self._has_changed(held, session)
             if pending or self._inputs.exist and session[1] - 1 <= reached and session in held.notes:

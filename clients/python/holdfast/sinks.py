@@ -9,7 +9,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from itertools import pairwise
+from itertools import pairwise, repeat
 from typing import Any, TextIO
 
 from ._proto import cluster_pb2 as cluster
@@ -285,6 +285,7 @@ class HostOutput(Output):
         self.rows: list[bytes | None] = []  # keys
         self._values: list[bytes | None] = []
         self._special: dict[int, ProducerRecord] = {}  # records with more than a key and a value, by their index
+        self._times: dict[int, int] = {}  # the timestamps of other records, by their index
         self._ends: list[int] = []  # the ends of the complete batches
         self._bytes = 0  # of the newest
 
@@ -310,11 +311,7 @@ class HostOutput(Output):
         key, cell = octets(key), octets(cell)
         size = RECORD_BYTES + len(key or b"") + len(cell or b"") + more
         if self._bytes + size > self._room:
-            if size > self._most:
-                raise TooLargeError(f"sink {self._uid!r}: a record takes {size} bytes, which exceeds the limit for a message")
-            self._ends.append(len(self.rows))
-            self._bytes = 0
-            self._inbox.put(None, "batch")  # the batch is sent after the current record, which may still fail
+            self._end_batch(size)
         if more:
             self._special[len(self.rows)] = ProducerRecord(  # the serializer may fill the same object again
                 None, None, result.topic, result.partition, result.headers or (), result.timestamp
@@ -323,11 +320,32 @@ class HostOutput(Output):
         self._values.append(cell)
         self._bytes += size
 
+    def _put_timed(self, key: bytes | None, cell: bytes | None, timestamp: int | None) -> None:
+        """Like `_put`, for a key, a value and a timestamp that need no checks."""
+        size = RECORD_BYTES + len(key or b"") + len(cell or b"")
+        if self._bytes + size > self._room:
+            self._end_batch(size)
+        if timestamp is not None:
+            self._times[len(self.rows)] = timestamp
+        self.rows.append(key)
+        self._values.append(cell)
+        self._bytes += size
+
+    def _end_batch(self, size: int) -> None:
+        """Starts a new batch for a record of the given size."""
+        if size > self._most:
+            raise TooLargeError(f"sink {self._uid!r}: a record takes {size} bytes, which exceeds the limit for a message")
+        self._ends.append(len(self.rows))
+        self._bytes = 0
+        self._inbox.put(None, "batch")  # the batch is sent after the current record, which may still fail
+
     def cut(self, length: int) -> None:
         if length < len(self.rows):
             if self._ends and self._ends[-1] > length:
                 self._ends = [end for end in self._ends if end <= length]
                 self._bytes = self._room  # possibly less, but the next record starts a new batch
+            for i in range(length, len(self.rows)):
+                self._times.pop(i, None)
             del self.rows[length:], self._values[length:]
             self._special = {i: record for i, record in self._special.items() if i < length}
 
@@ -349,7 +367,8 @@ class HostOutput(Output):
     def _columns(self, start: int, end: int) -> pb.OutputBatch:
         keys, cells, count = self.rows[start:end], self._values[start:end], end - start
         special = [(i - start, record) for i, record in self._special.items() if start <= i < end]
-        times = [int(time.time() * 1000)] * count
+        now = int(time.time() * 1000)
+        times = list(map(self._times.get, range(start, end), repeat(now))) if self._times else [now] * count
         for i, record in special:
             times[i] = times[i] if record.timestamp is None else record.timestamp
         batch = pb.OutputBatch(

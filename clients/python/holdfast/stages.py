@@ -141,11 +141,11 @@ class Stage:
         lengths = [length - 1 for length in batch.key_lengths]
         if self.task.origins.has_withdrawals:  # which have no keys
             lengths = [max(length, 0) for length in lengths]
-        if -1 in lengths:
+        if -1 in lengths or (packed := keys.codec.pack(self.keys)) == (lengths, batch.keys):
             return
         sent = split(lengths, batch.keys)
         sent = sent if len(sent) == len(self.records) else [sent[first + record] for record in self.records]
-        if keys.codec.pack(self.keys) != (list(map(len, sent)), b"".join(sent)):
+        if packed != (list(map(len, sent)), b"".join(sent)):
             self.keys = list(map(keys.read, sent))
             if not self._told:
                 self._told = True
@@ -227,14 +227,15 @@ class Stage:
     def _run_tables(self, first: int, end: int, inbox: Any) -> int | None:
         """Processes values for any number of tables. Returns the next record if it ends early."""
         records, call, operator, left = self.records, self.call, self.operator, iter(self.keys[first:end])
-        spare = SimpleNamespace(), repeat(None)  # the outer loop sets two tables directly, much faster than a nested loop
+        spare = SimpleNamespace(), repeat(None)  # the outer loop sets three tables directly, much faster than a nested loop
         columns: Any = [(table, iter(entries[first:end])) for table, entries in zip(self.tables, self.entries)]
-        (one, of_one), (two, of_two), *more = columns + [spare] * (2 - len(columns))
+        (one, of_one), (two, of_two), (three, of_three), *more = columns + [spare] * (3 - len(columns))
+        rows = zip(left, of_one, of_two, of_three, self._handed(first, end))
         self.task.hand = records, left, end
         if self.times is not None:
             self.times(self.task.origins.times_for_windows(records[first:end]))
         try:
-            for operator.key, one.current, two.current, value in zip(left, of_one, of_two, self._handed(first, end)):
+            for operator.key, one.current, two.current, three.current, value in rows:
                 if more:
                     for table, entries in more:
                         table.current = next(entries)

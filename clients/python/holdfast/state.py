@@ -484,6 +484,19 @@ class MapState(State, Generic[K, V]):
             change[keys[0]] = None  # a changed value needs at least one operation
         return keys, cells
 
+    def _reader(self, key: K) -> Callable[[], V | None]:
+        """Returns a faster `get` for one key of the map. The state must have no TTL."""
+        table, entry, makers = self._table, self._keys.encode(key), self._makers
+
+        def read() -> V | None:
+            cells = table.current.value
+            if cells is None or (cell := cells.get(entry)) is None:
+                return None
+            make = makers.get(cell[1]) if makers else None
+            return self.get(key) if make is None else make()
+
+        return read
+
     def _to_bytes(self, value: V) -> bytes:
         """Encodes a value as an entry would store it."""
         return self._table.kind.codec.encode(self._hold(value))

@@ -270,6 +270,8 @@ class Task:
     def came(self) -> tuple[int, Any, int]:
         """Returns the time, the split and the offset of the current value. If several records are processed together, it has the
         first one's time and no origin."""
+        if self.label is PLAIN and self.at is not None and (self.several or not self.hand[0]):  # the usual result of a join
+            return self.at, NOWHERE, 0
         index, label = self.in_hand(), self.label
         if label is not None and label is not PLAIN:
             return self.timestamp() or 0, REVISED if label.stamp is None else label, 0
@@ -298,8 +300,9 @@ class Task:
         """
         if self.at is not None:
             return self.at
-        index = self.in_hand()
-        return None if index is None else self.time_of(index)
+        records, left, end = self.hand
+        at = end - length_hint(left) - 1  # in_hand and time_of, inlined to save two calls
+        return self.origins.time(records[at]) or (0 if self.event_time else None) if 0 <= at < len(records) else None
 
     def time_of(self, index: int) -> int | None:
         """Returns the timestamp of a record of the batch, if it has one. In a job with event time, every record has one."""

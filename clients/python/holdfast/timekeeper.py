@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import heapq
 from bisect import bisect_left
-from collections.abc import Callable, Iterator, Sequence
-from itertools import filterfalse, islice
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import filterfalse, islice, takewhile
 from typing import Any, NamedTuple
 
 from .codec import BYTES
@@ -54,6 +54,9 @@ Sweep = Callable[[int, list[Entry]], "tuple[int, dict[int, list[Any]]]"]
 """Handles the event timers for one timestamp, given the entries of the timers' keys in order. The handler stops after a timer if
 the attempt has an event. Returns the number of timers handled, which may be 0, and the keys that need another timer, grouped by
 that timer's time."""
+Series = Callable[[list[tuple[int, Any]]], int]
+"""Handles unnamed event timers that data time has passed, given their times and keys in order. The handler sets no timers, and
+stops after a timer if the attempt has an event. Returns the number of timers handled, which may be 0."""
 
 
 class Group(NamedTuple):
@@ -166,6 +169,11 @@ class Timers:
         del together[first:]
         self._due.difference_update(items)
         return items
+
+    def take_next(self, until: int, count: int) -> list[bytes]:
+        """Removes and returns up to `count` timers that follow the one that `due` has reached, and are not after a time."""
+        last = behind(until)
+        return list(islice(self._take(last if self._limit is None else min(last, self._limit)), count))
 
     def take_all(self, timestamp: int) -> list[bytes]:
         """Removes and returns all remaining timers with the timestamp that `due` has reached."""
@@ -316,6 +324,7 @@ class OperatorTime:
         self.loading = False  # it waits for its table, and none of its timers fires
         self.call: Callable[[int, Any, str], None] | None = None  # fires a timer of the current key
         self.sweep: Sweep | None = None  # fires many event timers at once
+        self.series: Series | None = None
         self.waiting: Any = None  # the Waiting object of a user function with event timers
         self._builtin = False
         self._key_type: str | None = None  # the key type as timers name it, once a timer was set
@@ -359,6 +368,17 @@ class OperatorTime:
             self._task.time.overdue()
         if event and self.waiting is not None:
             self.waiting.add_timer(timestamp, name)
+
+    def set_event_timers(self, timestamps: Iterable[int]) -> None:
+        """Sets a join's timers for the current key, at times that are ahead of the watermark."""
+        timers, operator = self.timers[EVENT_TIME], self._operator
+        if self._task.copy.co_partitioned:
+            for timestamp in timestamps:
+                self.set_timer(EVENT_TIME, timestamp, "")
+            return
+        key, type_ = operator.encoded_key(), self._type()
+        for timestamp in timestamps:
+            timers.set(timer_key(timestamp, key, "", type_), timestamp)
 
     def note_clock_stamp(self, timestamp: int) -> None:
         """Warns that the time of a processing-time timer becomes the event time for a downstream window or join."""
@@ -474,9 +494,11 @@ class Timekeeper:
         self.notice: Callable[[], None] = lambda: None  # called when a timer is due before the next record
         self.near_limit = False  # a window holds too much state that only revisions need
         self.has_room = True  # whether the node has room for more provisional values
+        self.tables_ended = False  # the as-of join at the head of the chain gets no more rows
         self._operators: list[Any] = []  # in the order of the chain
         self._overdue = self.fired = False
         self._in_turn = 0  # timers that have fired since the last pause
+        self._series_length = SWEPT  # it shrinks if events interrupt a series, so that few timers are put back
 
     def add(self, operator: Any) -> None:
         """Adds an operator with timers. The operators downstream of that operator must be added first."""
@@ -572,7 +594,8 @@ class Timekeeper:
         task, call = self._task, operator.time.call
         known: dict[Item, tuple[int, str, Any]] = {}  # of the newest page
         last: tuple[Any, Item] = None, b""
-        sweeps = operator.time.sweep and timers.domain is EVENT_TIME and task.undo is None and not task.copy.co_partitioned
+        together = timers.domain is EVENT_TIME and task.undo is None and not task.copy.co_partitioned
+        sweeps, in_series = together and operator.time.sweep, together and operator.time.series
         ending = timers.domain is EVENT_TIME and operator.time.reached == END_OF_TIME
         unswept = None  # a time whose timers have to fire one by one
 
@@ -605,6 +628,11 @@ class Timekeeper:
                     task.at, last = None, swept
                     continue
                 unswept = timestamp
+            if in_series and not name and timestamp <= operator.time.data_time:
+                if fired := self._fire_series(operator, timers, item, known):
+                    task.at, last = None, fired
+                    continue
+                in_series = False
             timers.delete(item)
             self._in_turn += 1
             if task.undo is not None:
@@ -629,6 +657,31 @@ class Timekeeper:
             self.pause(True)
         elif self.events:
             self.pause(False)
+
+    def _fire_series(
+        self, operator: Any, timers: Timers, first: bytes, known: dict[Item, tuple[int, str, Any]]
+    ) -> tuple[Any, Item] | None:
+        """Fires a timer together with the following ones that data time has passed. Returns the last timer that fired, or None if
+        none fired."""
+        time, items = operator.time, [first, *timers.take_next(operator.time.data_time, self._series_length)]
+        read = (known.get(item) or self._read(operator, item) for item in items)
+        series = [(timestamp, key) for timestamp, _, key in takewhile(lambda timer: not timer[1], read)]
+        self._fetch(operator, {key for _, key in series})
+        try:
+            done = time.series(series)
+        except Failure:
+            raise
+        except USER_CODE as error:  # outside of any unit: a stored value cannot be read
+            raise fatal(error, timer_unit(operator, self._task.at, timers.domain, "")) from error
+        timers.delete_all(items[:done])
+        timers.take_back(items[done or 1 :])
+        self._in_turn, self._series_length = self._in_turn + done, min(2 * done, SWEPT)
+        if not done:
+            return None
+        timestamp, key = series[done - 1]
+        if time.reached == END_OF_TIME:
+            time.fired_through = max(time.fired_through, timestamp)
+        return (timestamp, "", key), items[done - 1]
 
     def _fire_group(self, operator: Any, timers: Timers, head: Item, known: dict[Item, tuple[int, str, Any]]) -> None:
         """Fires a group together with the other timers that have the same timestamp. The timers that have to fire one by one stay

@@ -11,12 +11,14 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import date, datetime, time, timezone
 from enum import Enum
 from functools import partial
+from itertools import repeat
+from operator import attrgetter, itemgetter
 from types import NoneType
 from typing import Any
 
 import msgspec
 
-from .exactjson import ATOMS, MARK, ExactJson, Unkept, dumps, encode, loads
+from .exactjson import ATOMS, MARK, ExactJson, Unkept, all_finite, any_extended, dumps, encode, loads
 from .typewalk import UNIONS, Known, Types, belongs, is_bare, parts
 
 log = logging.getLogger("holdfast")
@@ -57,7 +59,10 @@ class TypedJson:
             self._decode = self._decode_slowly
         if any(known.constructs for known in self._known.values()):  # msgspec would not call their __init__
             self._decode = self._decode_slowly
-        self._bare = self._known.get(type_) if isinstance(type_, type) and is_bare(type_) else None
+        kind, args = parts(type_)
+        self._is_list = kind is list and len(args) == 1
+        element = args[0] if self._is_list else type_
+        self._bare = self._known.get(element) if isinstance(element, type) and is_bare(element) else None
         # the field types with which values are known to round-trip, each with the indexes of its datetimes
         self._shapes: dict[tuple[type, ...], list[int]] = {}
 
@@ -78,7 +83,7 @@ class TypedJson:
     def keep(self, value: Any) -> bytes:
         try:
             text, shape = self._encode(value), None
-            if (bare := self._bare) is not None and type(value) is bare.kind:
+            if (bare := self._bare) is not None and type(value) is bare.kind and not self._is_list:
                 shape = tuple(map(type, fields := bare.values(value)))
                 if len(getattr(value, "__dict__", shape)) != len(shape) or float in shape and b"null" in text:
                     shape = None  # it has extra attributes, or perhaps NaN
@@ -109,6 +114,38 @@ class TypedJson:
         if not self._comes_back(text, value):
             raise Unkept(f"the value would be different after being stored and read back{self._lost(self.give(text), value)}")
         return text
+
+    def keep_all(self, values: list[Any]) -> list[bytes] | None:
+        """Encodes many values at once, and checks them field by field. That works for objects of a bare class, each of which may
+        be alone in a list. Returns None if the values need `keep`."""
+        bare, objects = self._bare, values
+        if self._is_list:
+            if set(map(type, values)) != {list} or set(map(len, values)) != {1}:
+                return None
+            objects = list(map(itemgetter(0), values))
+        if bare is None or not bare.fields or set(map(type, objects)) != {bare.kind}:
+            return None
+        if hasattr(objects[0], "__dict__") and set(map(len, map(vars, objects))) != {len(bare.fields)}:
+            return None
+        columns = [list(map(attrgetter(name), objects)) for name in bare.fields]
+        samples = dict(zip(zip(*[map(type, column) for column in columns]), range(len(values))))  # an index for each shape
+        for column, kinds in zip(columns, zip(*samples)):
+            if float in kinds and not all_finite(column):
+                return None
+            if datetime in kinds and not all(map(PLAIN_ZONES.__contains__, map(getattr, column, repeat("tzinfo"), repeat(None)))):
+                return None
+        for shape, index in samples.items():
+            if shape not in self._shapes and self._comes_back(self._encode(values[index]), values[index]):
+                self._note_shape(shape, self._encode(objects[index]))
+            if shape not in self._shapes:
+                return None
+        return list(map(self._encode, values))
+
+    def give_all(self, texts: list[bytes]) -> list[Any] | None:
+        """Decodes many values at once. Returns None if the texts need `give`."""
+        if self._former or self._decode == self._decode_slowly or any_extended(texts):
+            return None
+        return list(map(self._decode, texts))
 
     def _note_shape(self, shape: tuple[type, ...], text: bytes) -> None:
         """Records the field types of a value that has round-tripped. If each field is a number, a string, a date, a datetime or

@@ -62,6 +62,13 @@ class Units:
         if tolerance is not None:
             tolerance.units += 1
 
+    def fail(self, error: BaseException, operator: Any, unit: Unit) -> None:
+        """Ends the attempt because a unit has failed outside of `run`, in a program that tolerates no failures."""
+        blame(error, operator.uid)
+        if isinstance(error, Failure):
+            raise error
+        self._fail(error, unit)
+
     def _fail(self, error: BaseException, unit: Unit) -> None:
         """Skips a unit that was undone, or ends the attempt."""
         task = self._task

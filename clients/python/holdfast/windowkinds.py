@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache, lru_cache
@@ -15,7 +16,7 @@ from .functions import RuntimeContext
 from .provisional import Input
 from .timewindows import TimeWindow, TimeWindows
 from .windowoperators import EARLY, FARTHEST, FIRST, SMALL, Occasion, Plan, Span, WindowOperator
-from .windowstate import BLOCK, SLICE, Parts
+from .windowstate import BLOCK, FEW_PARTS, SLICE, Parts
 from .workingcopy import Entry
 
 NO_PARTS = Parts()  # is only read
@@ -124,6 +125,7 @@ class SlicedWindows(WindowOperator):
             return 0, waking
         (start, end), table, events, done = window, self._table, self._task.time.events, 0
         next_end, emit = cache(lambda part: self._windows.next_end(part, end)), self._emitter(window)
+        slices: Iterable[int]
         for done, entry in enumerate(entries, 1):  # noqa: B007 - it is returned
             if (held := entry.value) is None:
                 continue
@@ -133,10 +135,9 @@ class SlicedWindows(WindowOperator):
                 if start <= part < end:
                     emit([held[part]])
             else:
-                slices, parts = sorted(held), []
-                for part in slices:
-                    if start <= part < end:
-                        parts.append(held[part])
+                if len(held) > FEW_PARTS:
+                    held = self._state.to_change()
+                slices, parts = held.ascending(), [held[part] for part in held.between(start, end)]
                 if parts:
                     emit(parts)
             for part in slices:
@@ -166,7 +167,8 @@ class SlicedWindows(WindowOperator):
         if before is None:
             self._wake(next_ := self._next_of(slice_, reached), reached)
             if next_ <= reached:
-                self._note_kept(held, sum(self._next_of(other, reached) <= reached for other in held), part)
+                closed = bisect_left(held.starts(), True, key=lambda other: self._next_of(other, reached) > reached)
+                self._note_kept(held, closed, part)
         self._mark_changed(held, slice_)
         self._keep(held, part)
         for start in starts:
@@ -212,12 +214,9 @@ class SlicedWindows(WindowOperator):
 
     def _put_window(self, held: Parts, window: TimeWindow, why: Occasion) -> None:
         """Emits the result of a window, if it has a value. A revision always withdraws the earlier results."""
-        (start, end), parts = window, []
-        for part in sorted(held):
-            if start <= part < end:
-                parts.append(held[part])
+        parts = [held[part] for part in held.between(*window)]
         if why.revision:
-            self._withdraw(start, end)
+            self._withdraw(*window)
         self._give(window, parts, why)
 
     def _over(self, held: Parts, at: int) -> None:
@@ -227,7 +226,8 @@ class SlicedWindows(WindowOperator):
 
     def _tidy(self, held: Parts, reached: int) -> None:
         windows, closed, next_, like = self._windows, 0, None, None
-        for part in sorted({*held, *map(windows.slice_of, self._inputs.times())} if self._inputs.exist else held):
+        times = self._inputs.times() if self._inputs.exist else ()
+        for part in sorted({*held, *map(windows.slice_of, times)}) if times else held.ascending():
             if (end := self._next_end(part, reached + 1)) is not None:
                 next_ = end - 1 if next_ is None else min(next_, end - 1)
                 break  # the windows of later slices end even later

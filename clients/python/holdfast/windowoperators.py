@@ -172,7 +172,7 @@ class WindowOperator(Builtin):
     def _own_time(self) -> int:
         return self._now() if self._task.current_label() is None else BEGIN_OF_TIME
 
-    def quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
+    def quick(self, take: Callable[[Any], None], argument: int = 0) -> Callable[[Any], None]:
         if not self._event or self._plan.early or self._lists:
             return take
         handle = self._quick(take)

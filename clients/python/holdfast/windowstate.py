@@ -5,7 +5,9 @@ from __future__ import annotations
 
 import dataclasses
 import struct
-from collections.abc import Callable, Iterable, Sequence
+import weakref
+from bisect import bisect_left, bisect_right, insort
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import repeat
 from operator import itemgetter
 from types import NoneType
@@ -14,15 +16,19 @@ from typing import Any
 from msgspec.msgpack import decode
 
 from .codec import Codec, same
+from .copies import shallow_copier
 from .decoded import Decoded
 from .descriptors import MapStateDescriptor, StateDescriptor
 from .errors import USER_CODE, StateError
 from .state import MapState
+from .undo import MISSING, Undo
 from .workingcopy import Table, WorkingCopy
 
 _PLACE = struct.Struct(">QQ")
 _HELD = itemgetter(1)  # of a map's cell
 SIGN = 1 << 63
+FEWEST_TOGETHER = 4  # fewer values are decoded one by one, through the cache
+FEW_PARTS = 32  # up to this many parts of a key are sorted or copied whenever that is needed
 SLICE, SESSION, BLOCK = 1, 2, 4  # the kinds of parts, by the count of numbers before their accumulators
 NUMBERS = {"int64": "q", "float64": "d"}  # accumulators that need no length, as struct names them
 
@@ -41,6 +47,74 @@ class Parts(dict[int, Any]):
         if self.changed or self.notes:
             made.changed, made.notes = self.changed, self.notes
         return made
+
+    def starts(self) -> list[int]:
+        """Returns the starts of the parts in order. The list must not be changed, nor used after the parts have changed."""
+        return sorted(self)
+
+    def ascending(self) -> Iterator[int]:
+        """Yields the starts in order. The caller may remove the part that was just yielded."""
+        return iter(sorted(self))
+
+    def between(self, first: int, end: int) -> list[int]:
+        """Returns the starts in a half-open range, in order."""
+        starts = self.starts()
+        return starts[bisect_left(starts, first) : bisect_left(starts, end)]
+
+    def around(self, first: int, last: int) -> Iterable[int]:
+        """Returns at least the starts in an inclusive range and the start before that range, in any order."""
+        return self
+
+
+class ManyParts(Parts):
+    """The parts of a key that has many. Their starts stay sorted, and an undo log gets each change instead of a copy of all
+    parts. Only setting, deleting and `pop` maintain the order, and windows use nothing else."""
+
+    def __init__(self, parts: Parts) -> None:
+        super().__init__(parts)
+        self.changed, self.notes, self._starts = parts.changed, parts.notes, sorted(parts)
+        self._undo: Callable[[], Undo | None] = lambda: None
+
+    def log_to(self, undo: Undo) -> None:
+        """Records all further changes, so that they can be undone."""
+        self._undo = weakref.ref(undo)  # the log refers to the entry, which the garbage collector does not visit
+        undo.field(self, "changed")
+        undo.field(self, "notes")
+
+    def __setitem__(self, start: int, part: Any) -> None:
+        if (undo := self._undo()) is not None:
+            undo.steps.append((self._set, (start, self.get(start, MISSING))))
+        self._set(start, part)
+
+    def __delitem__(self, start: int) -> None:
+        self[start] = MISSING
+
+    def pop(self, start: int, default: Any = None) -> Any:
+        part = self.get(start, default)
+        del self[start]
+        return part
+
+    def _set(self, start: int, part: Any) -> None:
+        if part is not MISSING:
+            if start not in self:
+                insort(self._starts, start)
+            dict.__setitem__(self, start, part)
+        elif start in self:
+            del self._starts[bisect_left(self._starts, start)]
+            dict.__delitem__(self, start)
+
+    def starts(self) -> list[int]:
+        return self._starts
+
+    def ascending(self) -> Iterator[int]:
+        starts, index = self._starts, 0
+        while index < len(starts):
+            start = starts[index]
+            yield start
+            index = bisect_right(starts, start)
+
+    def around(self, first: int, last: int) -> Iterable[int]:
+        return self._starts[max(bisect_left(self._starts, first) - 1, 0) : bisect_right(self._starts, last)]
 
 
 class PartFormat:
@@ -123,8 +197,17 @@ class WindowState:
         return dict(self.table.current.value or ())
 
     def to_change(self) -> Parts:
-        held = self.table.current.value
-        return Parts() if held is None else held if self.table.undo is None else held.copy()
+        """Returns the current parts in a form whose changes can be undone, if that may become necessary."""
+        held, undo = self.table.current.value, self.table.undo
+        if held is None:
+            return Parts()
+        if type(held) is Parts:
+            if len(held) <= FEW_PARTS:
+                return held if undo is None else held.copy()
+            held = self.table.current.value = ManyParts(held)
+        if undo is not None:
+            held.log_to(undo)
+        return held
 
     def put(self, held: Parts | None) -> None:
         self.table.put(self.table.current, held if held or held is not None and held.notes else None)
@@ -155,9 +238,10 @@ class Values:
         self._typed = type_ is not None
         if self._map is None:
             return
-        give = self._map._table.kind.codec.give
+        self._codec: Codec = self._map._table.kind.codec
         self._give: Callable[[Any], Any] = self._map._give
-        if optional or not self._typed:
+        self._in_list, give = optional or not self._typed, self._codec.give
+        if self._in_list:
             self._give = Decoded(lambda held: (give(held) or (None,))[0]).give
 
     def exists(self) -> bool:
@@ -172,6 +256,9 @@ class Values:
         """Returns the held forms of many values, or None if one of them cannot be stored."""
         if self._typed and NoneType in set(map(type, values)):
             return None
+        held = self._codec.hold_together(values if self._typed else [[value] for value in values])
+        if held and max(map(len, held)) <= self._map._short:
+            return held
         try:
             return list(map(self._map._hold if self._typed else self.hold, values))
         except USER_CODE:
@@ -190,6 +277,15 @@ class Values:
         """Like `append`, for many held values of one time."""
         first = self._next_number(time)
         self._map._insert_run(list(map(_PLACE.pack, repeat(time + SIGN), range(first, first + len(held)))), held)
+
+    def extend_all(self, runs: Mapping[int, list[Any]]) -> None:
+        """Like `extend`, for several times."""
+        for time, held in runs.items():
+            self.extend(time, held)
+
+    def add_held(self, time: int, number: int, held: Any) -> None:
+        """Like `add`, for a held value."""
+        self._map._put(_place(time, number), held)
 
     def _next_number(self, time: int) -> int:
         """Returns a number above those of all values of a time, with or without SIGN."""
@@ -233,8 +329,14 @@ class Values:
         return None if cell is None else self._decoded([cell])[0]
 
     def _decoded(self, cells: Iterable[tuple[int, Any]]) -> list[Any]:
+        return self.give_all(list(map(_HELD, cells)))
+
+    def give_all(self, held: list[Any]) -> list[Any]:
+        """Decodes held values. A value that is listed several times becomes several objects."""
+        if len(held) >= FEWEST_TOGETHER and (values := self._codec.give_together(held)) is not None:
+            return [value[0] if value else None for value in values] if self._in_list else values
         try:
-            return list(map(self._give, map(_HELD, cells)))
+            return list(map(self._give, held))
         except StateError as error:
             raise self._map._at_key(error) from error.__cause__
 
@@ -246,6 +348,17 @@ class Values:
         ordered = self._map._ordered()
         keys = ordered.between(_place(start), _place(end))
         return self._items(keys, map(ordered.__getitem__, keys)) if keys else []
+
+    def runs(self, start: int, end: int) -> Iterator[tuple[int, list[Any]]]:
+        """Yields each time in a half-open range with its held values, except for the values whose numbers have SIGN."""
+        ordered = self._map._ordered()
+        keys, first = ordered.between(_place(start), _place(end)), 0
+        while first < len(keys):
+            time = _PLACE.unpack(keys[first])[0]
+            flagged = bisect_left(keys, _PLACE.pack(time, SIGN), first)
+            if flagged > first:
+                yield time - SIGN, list(map(_HELD, map(ordered.__getitem__, keys[first:flagged])))
+            first = flagged if flagged == len(keys) else bisect_left(keys, _place(time - SIGN + 1), flagged)
 
     def take(self, start: int, end: int) -> list[tuple[int, int, Any]]:
         """Like `items`, but also removes the values."""
@@ -260,7 +373,15 @@ class Values:
         """Returns `count` copies of the latest value before some time, or Nones if there is no such value."""
         ordered = self._map._ordered()
         key = ordered.last(b"", _place(end))
-        return [None] * count if key is None else self._decoded(repeat(ordered[key], count))
+        return [None] * count if key is None else self.give_all([ordered[key][1]] * count)
+
+    def latest_maker(self, end: int) -> Callable[[], Any]:
+        """Returns a function that makes copies of the latest value before some time, or Nones if there is no such value."""
+        ordered = self._map._ordered()
+        if (key := ordered.last(b"", _place(end))) is None:
+            return NoneType
+        held = [ordered[key][1]]
+        return shallow_copier(self.give_all(held)[0]) or (lambda: self.give_all(held)[0])
 
     def between(self, start: int, end: int, by_number: bool = False, aside: Sequence[tuple[int, Any]] = ()) -> list[Any]:
         """Returns the values in a half-open range of time, without their times and numbers. The values are ordered by time or by

@@ -166,11 +166,12 @@ class Entries(Parts):
 
     def operations(self, replaced: bool, parts: dict[bytes, Any]) -> Iterator[tuple[int, bytes]]:
         keys, encode, length = sorted(parts), self.codec.encode, LENGTH.pack
-        kept = [key for key in keys if parts[key] is not None]
-        if not replaced and len(kept) < len(keys):
-            for operand in _operands([length(len(key)) + key for key in keys if parts[key] is None], REMOVED_BYTES):
+        held = list(map(parts.__getitem__, keys))
+        if removed := [length(len(key)) + key for key, cell in zip(keys, held) if cell is None]:
+            for operand in () if replaced else _operands(removed, REMOVED_BYTES):
                 yield MAP_DELETE, operand
-        cells = zip(kept, map(parts.__getitem__, kept) if encode is same else map(encode, map(parts.__getitem__, kept)))
+            keys, held = [key for key, cell in zip(keys, held) if cell is not None], [cell for cell in held if cell is not None]
+        cells = zip(keys, held if encode is same else map(encode, held))
         for operand in _operands([length(len(key)) + key + length(len(cell)) + cell for key, cell in cells], self.most):
             yield PUT if replaced else MAP_PUT, operand
             replaced = False
@@ -245,7 +246,7 @@ class Table:
         """Returns the entries of keys, with None for missing ones. The lookups are limited by memory latency, so all hashes are
         computed first, and each string caches its hash. The lookup loop is then so short that the CPU looks up several keys at a
         time."""
-        if self.keys.known_type is not int:
+        if self.keys.known_type is not int and len(self.entries) > PACKED:
             deque(map(hash, keys), 0)
         return list(map(self.entries.get, keys))
 

@@ -14,17 +14,20 @@ import subprocess
 import sys
 import tempfile
 from bisect import bisect_left, bisect_right
+from collections import Counter
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
+from itertools import accumulate, pairwise
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parent.parent))
 
 import holdfast as hf
 
-JOINS = "interval", "left-interval", "table", "as-of"
+JOINS = "interval", "left-interval", "table", "as-of", "window", "session"
 KEYS, START = "xyz", datetime(2024, 1, 1, tzinfo=timezone.utc)
 GAP, INTERVAL = 10, 100  # ms between two left values on average, and up to a partner
+WINDOW, SESSION_GAP = 100, 30  # ms
 FEW, MOST_GROWTH = 100, 1.5
 
 Rows = list[tuple[str, int]]
@@ -51,6 +54,10 @@ def job(join: str) -> None:
     )
     if join.endswith("interval"):
         pairs = left.interval_join(right, "inner" if join == "interval" else "left").between(0, INTERVAL).process(pair)
+    elif join == "window":
+        pairs = left.join(right).window(hf.TumblingEventTimeWindows.of(WINDOW)).apply(pair)
+    elif join == "session":
+        pairs = left.join(right).window(hf.EventTimeSessionWindows.with_gap(SESSION_GAP)).apply(pair)
     else:
         pairs = left.join_table(right, pair, how="left", as_of=join == "as-of")
     pairs.sink_to(hf.FileSink("pairs", hf.Json()))
@@ -66,7 +73,20 @@ def write(path: Path, count: int, span: int) -> Rows:
     return rows
 
 
+def window_numbers(join: str, rows: Rows) -> dict[tuple[str, int], tuple[str, int]]:
+    """Returns the key and the number of each row's window."""
+    if join == "window":
+        return {(key, time): (key, time // WINDOW) for key, time in rows}
+    ordered = sorted(rows)
+    numbers = accumulate((after[1] - before[1] > SESSION_GAP for before, after in pairwise(ordered)), initial=0)
+    return {row: (row[0], number) for row, number in zip(ordered, numbers)}
+
+
 def expected_results(join: str, left: Rows, right: Rows) -> int:
+    if join in ("window", "session"):
+        windows = window_numbers(join, left + right)
+        partners_in = Counter(windows[row] for row in right)
+        return sum(partners_in[windows[row]] for row in left)
     if not join.endswith("interval"):
         return len(left)
     right = sorted(right)

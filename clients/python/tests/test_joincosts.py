@@ -1,5 +1,7 @@
 """What joins cost, counted in calls and in bytes. `scripts/bench_joins.py` measures their time."""
 
+import contextlib
+import pickle
 import random
 import sys
 from dataclasses import dataclass
@@ -10,17 +12,20 @@ from types import SimpleNamespace
 import pytest
 from keyedstate import flushed, opened
 
+import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
 from holdfast.codec import codec_of
 from holdfast.connectorsink import SerializedRow
 from holdfast.copies import copied
 from holdfast.crossing import Pickled
 from holdfast.edges import EdgeStage
+from holdfast.joinoperators import TableJoinAsOf
 from holdfast.sinks import Published
 from holdfast.slot import LIMITS
 from holdfast.task import Task
 from holdfast.testing import StreamTest, _Record
-from holdfast.windowstate import Values
+from holdfast.undo import Undo
+from holdfast.windowstate import ManyParts, Parts, Values
 from holdfast.workingcopy import WorkingCopy
 
 NOON = datetime(2024, 5, 1, 12, tzinfo=timezone.utc)
@@ -74,6 +79,8 @@ JOINS = {
     "left interval": lambda a, b: keyed(a).interval_join(keyed(b), "left").between(0, 100).process(numbers),
     "table": lambda a, b: keyed(a).join_table(keyed(b), numbers, "left"),
     "as-of": lambda a, b: keyed(a).join_table(keyed(b), numbers, "left", as_of=True),
+    "window": lambda a, b: keyed(a).join(keyed(b), "left").window(hf.TumblingEventTimeWindows.of(50)).apply(numbers),
+    "session": lambda a, b: keyed(a).join(keyed(b), "left").window(hf.EventTimeSessionWindows.with_gap(20)).apply(numbers),
 }
 
 
@@ -94,32 +101,157 @@ def backfill(join, count, per_time=1):
     return made / count
 
 
-@pytest.mark.parametrize("join, most", [("interval", 150), ("left interval", 195), ("table", 65), ("as-of", 130)])
+@pytest.mark.parametrize(
+    "join, most", [("interval", 150), ("left interval", 195), ("table", 45), ("as-of", 80), ("window", 150), ("session", 200)]
+)
 def test_a_record_costs_the_same_however_much_its_key_holds(join, most):
     small, large = backfill(join, 400), backfill(join, 4000)
     assert large <= 1.05 * small and large <= most, (small, large)
 
 
 def test_values_of_one_time_share_the_work_of_an_as_of_join():
-    assert backfill("as-of", 2000, per_time=20) <= 62
+    assert backfill("as-of", 2000, per_time=20) <= 25
 
 
+def one_by_one(test):
+    """Turns off everything in a test's attempt that handles several values or timers at once."""
+    for stage in test._task.stages:
+        stage.combine = None
+    for operator, _ in test._task.functions:
+        operator.time.series = None
+
+
+@pytest.mark.parametrize("join", ["table", "as-of"])
 @pytest.mark.parametrize("seed", range(3))
-def test_an_as_of_join_takes_a_batch_like_its_values_one_by_one(seed):
+def test_a_table_join_takes_batches_and_series_of_timers_like_single_ones(join, seed):
     rng = random.Random(seed)
-    together, singly = StreamTest(JOINS["as-of"]), StreamTest(JOINS["as-of"])
+    together, singly = StreamTest(JOINS[join]), StreamTest(JOINS[join])
     for step in range(30):
         to, earliest = rng.choice("aab"), 10 * step - (30 if step > 22 else 0)
         batch = [(earliest + rng.randrange(1, 60, 5), Event(rng.choice("xy"), 100 * step + n)) for n in range(20)]
-        send_batch(together, to, batch)
-        for part in [batch] if to == "b" else [[timed] for timed in batch]:
-            send_batch(singly, to, part)
+        one_by_one(singly)
         for test in together, singly:
-            test.watermark(10 * step, data_time=10 * step - 15 * seed)
+            send_batch(test, to, batch)
+            if step > 4:
+                test.watermark(10 * step, data_time=10 * step - 15 * seed)
             if step % 7 == 0:
                 test.restart()
         assert together.output(times=True) == singly.output(times=True)
-        assert (together.state("x"), together.timers("x")) == (singly.state("x"), singly.timers("x"))
+        assert together.state("x")["left-values"] == singly.state("x")["left-values"]
+    for test in together, singly:
+        test.watermark(1000)
+    assert together.output(times=True) == singly.output(times=True)
+    assert (together.state("x"), together.timers("x")) == (singly.state("x"), singly.timers("x"))
+
+
+def test_an_event_interrupts_a_series_of_timers():
+    def pair(left, right):
+        if left.number % 7 == 0:
+            events.append("barrier")
+        return left.number
+
+    def pause(_many):
+        stored.append(sum(len(entry.value or ()) for entry in test._task.functions[0][0].tables[0].entries.values()))
+        events.clear()
+
+    test, events, stored = StreamTest(lambda a, b: keyed(a).join_table(keyed(b), pair, "left", as_of=True)), [], []
+    send_batch(test, "a", [(n, Event("xy"[n % 2], n)) for n in range(1, 21)])
+    test._task.time.events, test._task.time.pause = events, pause
+    test.end()
+    assert test.output() == list(range(1, 21))
+    assert [count for count in stored if 0 < count < 20] == [13, 6]
+
+
+def as_chain_head(test):
+    """Treats the test's as-of join as the head of a chain, after which any order will do."""
+    (_, join), = test._task.functions
+    for stage in test._task.stages:
+        stage.times = join.take_times
+
+
+@pytest.mark.parametrize("how", ["inner", "left"])
+@pytest.mark.parametrize("skips", [False, True])
+def test_an_as_of_join_whose_table_has_ended_gives_the_same_results_at_once(how, skips, monkeypatch):
+    def pair(left, right):
+        result = left.number, right and right.number
+        if right:
+            right.number = -1
+        return result
+
+    def build(a, b):
+        return keyed(a).join_table(b, pair, how, as_of=True, row_type=Event)
+
+    monkeypatch.setattr(TableJoinAsOf, "_may_join_at_once", lambda _: True)
+    rng, configure = random.Random(1), lambda env: skips and env.on_record_error(hf.skip())
+    rows = [(rng.randrange(1, 90), (key, Event(key, n) if n % 5 else None)) for n in range(30) for key in "xy"]
+    values = [(rng.randrange(1, 100), Event(rng.choice("xyz"), n)) for n in range(300)]
+    at_once, waiting = StreamTest(build, configure=configure), StreamTest(build, configure=configure)
+    for test in at_once, waiting:
+        as_chain_head(test)
+        send_batch(test, "b", rows)
+        send_batch(test, "a", values[:100])
+        test.watermark(20)
+        test._task.time.tables_ended = test is at_once
+        send_batch(test, "a", values[100:])
+    assert sum(len(at_once.state(key)["left-values"]) for key in "xyz") == sum(time > 20 for time, _ in values[:100])
+    at_once.restart()
+    for test in at_once, waiting:
+        test.end()
+    assert sorted(at_once.output(times=True), key=repr) == sorted(waiting.output(times=True), key=repr)
+
+
+def to_files(stream):
+    stream.sink_to(hf.FileSink("out", hf.Json()))
+
+
+@pytest.mark.parametrize("then, any_order", [
+    (to_files, True),
+    (lambda pairs: to_files(pairs.filter(bool).key_by(str).join_table(pairs._env.names, numbers)), True),
+    (lambda pairs: pairs.print(), False),
+    (lambda pairs: (to_files(pairs), pairs.print()), False),
+    (lambda pairs: to_files(pairs.key_by(str).reduce(max)), False),
+    (lambda pairs: to_files(pairs._env.names.key_by(str).join_table(pairs, numbers)), False),
+    (lambda pairs: pairs.sink_to(hf.PostgresSink("postgres://localhost/shop", "pairs", key="key")), False),
+])
+def test_only_sinks_that_append_take_results_in_any_order(then, any_order):
+    env = hf.StreamExecutionEnvironment("unix:nowhere")
+    a, b, env.names = (env.from_source(hf.FileSource(name, hf.Csv(), event_time="time"), Event, uid=name) for name in "abc")
+    pairs = JOINS["as-of"](a, b)
+    then(pairs)
+    env.job_spec("test")
+    assert pairs._node.flow.any_order == any_order
+
+
+@pytest.mark.parametrize("skips", [False, True])
+@pytest.mark.parametrize("join", ["window", "session"])
+def test_a_key_with_many_windows_has_the_results_of_one_with_few(join, skips, monkeypatch):
+    def results(few):
+        for module in "windowstate", "windowkinds", "sessions":
+            monkeypatch.setattr(f"holdfast.{module}.FEW_PARTS", few)
+        test, rng = StreamTest(JOINS[join], configure=lambda env: skips and env.on_record_error(hf.skip())), random.Random(1)
+        for step in range(40):
+            unstorable = [(200 * step + 2999, Event("x", object()))] * skips
+            batch = [(200 * step + rng.randrange(-500, 3000), Event("x", 100 * step + n)) for n in range(5)]
+            send_batch(test, rng.choice("ab"), batch + unstorable)
+            test.watermark(200 * step, data_time=200 * step - 300)
+            if step % 9 == 0:
+                test.restart()
+        stored = test.state("x"), test.timers("x")
+        test.end()
+        return stored, test.output(times=True)
+
+    many = results(0)
+    assert many == results(10_000) and len(many[1]) > 50
+
+
+def test_changes_of_many_parts_are_undone():
+    parts, undo = ManyParts(Parts({1: "a", 5: "b", 9: "c"})), Undo([])
+    undo.begin()
+    parts.log_to(undo)
+    parts[3], parts[5], parts.changed = "d", "e", frozenset({3})
+    assert (parts.pop(1), parts.starts()) == ("a", [3, 5, 9])
+    undo.back()
+    assert (parts, parts.starts(), parts.changed) == ({1: "a", 5: "b", 9: "c"}, [1, 5, 9], frozenset())
 
 
 def test_each_pair_of_an_as_of_join_gets_a_row_of_its_own():
@@ -220,6 +352,48 @@ def test_a_time_in_utc_crosses_an_edge_without_its_zone_being_taken_apart(make):
     with pytest.raises(TypeError, match="cannot"):
         crossing.hold([NOON, lambda: 0])
     assert crossing.give(crossing.hold(values[0])) == values[0]
+
+
+ODD = (
+    *TIMES, *(time.replace(tzinfo=timezone.utc) for time in (datetime.min, datetime.max, datetime(1969, 1, 1, microsecond=1))),
+    float("nan"), float("inf"), 1.5, True, 1 << 70, "\ud800", "é", b"x", (1, 2), [1], {1: 2}, NOON.date(),
+)
+
+
+@pytest.mark.parametrize("odd", ODD, ids=ascii)
+@pytest.mark.parametrize("type_, make", [
+    (Event, lambda part: Event("x", 1, part)), (Event, lambda part: Event("x", part)), (dict, lambda part: {"field": part}),
+    (list[Event], lambda part: [Event("x", 1, part)]), (list, lambda part: [{"field": part}]),
+])
+def test_state_encodes_a_batch_like_its_values_one_by_one(type_, make, odd):
+    codec, values = codec_of(type_, "a state"), [make(None), make(odd), make(None)]
+    if (held := codec.hold_together(values)) is not None:
+        assert held == list(map(codec.hold, values))
+    with contextlib.suppress(hf.StateError):
+        held = list(map(codec.hold, values))
+    if held and (together := codec.give_together(held)) is not None:
+        assert repr(together) == repr(list(map(codec.give, held)))
+
+
+@pytest.mark.parametrize("type_, value", [(Event, Event("x", 1)), (list[Event], [Event("x", 1)]), (list, [{"a": 1.5}])])
+def test_state_encodes_a_batch_of_plain_values_without_a_call_for_each(type_, value):
+    codec, values = codec_of(type_, "a state"), [value] * 1000
+    assert codec.give_together(codec.hold_together(values)) == values
+    assert calls(lambda: codec.give_together(codec.hold_together(values))) <= 20
+
+
+@pytest.mark.parametrize("odd", ODD, ids=ascii)
+def test_a_batch_of_objects_crosses_an_edge_as_ordinary_pickles(odd):
+    crossing, values = Pickled("origin"), [Event("x", 1, NOON, None), Event("y", 2, odd, None)]
+    held = crossing.unpack(*crossing.pack(crossing.hold_all(values)))
+    assert repr(crossing.give_all(held)) == repr(values)
+    assert repr(crossing.give_all([held[1], crossing.hold(values[0])])) == repr(values[::-1])
+    assert repr(pickle.loads(held[1])[1]) == repr(vars(values[1]))
+
+
+def test_a_batch_of_flat_objects_crosses_an_edge_without_a_call_for_each():
+    crossing, values = Pickled("origin"), [Event("x", 1, NOON, None)] * 1000
+    assert calls(lambda: crossing.give_all(crossing.hold_all(values))) <= 20
 
 
 def test_a_result_takes_few_calls_to_an_edge():
