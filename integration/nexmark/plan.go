@@ -91,7 +91,7 @@ var defaultPlan = []string{
 	"go,loop,flink/sliding:even,join:even",
 	"go,loop,flink/map:large,join:large/500000",
 	"typescript/all/1000000",
-	"python,python-released,quix,bytewax/all/400000",
+	"python,python-released,quix,bytewax,pathway/all/400000",
 	"nodes,nodes-released/idle",
 }
 

@@ -73,12 +73,15 @@ func (b *bench) runProgram(ctx context.Context, s system, r row, t *turn, dir st
 }
 
 // runLaps warms the program up, and then times laps until they add up to the flag -steady. A program that cannot repeat its job has one
-// lap, whose second half is timed.
+// lap, which is timed from its start or from its middle.
 func (b *bench) runLaps(p *program, s system, r row, t *turn, e endpoints) error {
 	repeats := s.laps && !r.ofConnectors() && b.steady > 0
 	untimed := t.Events / 2
-	if repeats {
+	switch {
+	case repeats:
 		untimed = t.Events / 10
+	case s.timesWholeJobs(r):
+		untimed = 0
 	}
 	expected := b.inputs[r.input(t.Events)].expected[r.query]
 	began := time.Now()
@@ -151,8 +154,8 @@ func (p *program) read(stdout io.Reader) {
 	p.lines <- nil
 }
 
-// follow reads the output of one lap. The timed part starts at HALF, or when the workers have read the untimed events, and ends when each
-// worker has printed RESULT. All other lines go to the log.
+// follow reads the output of one lap. The timed part starts at START or HALF, or when the workers have read the untimed events, and ends
+// when each worker has printed RESULT. All other lines go to the log.
 func (p *program) follow(events, untimed int64) (l lap, err error) {
 	sample := time.NewTicker(250 * time.Millisecond)
 	defer sample.Stop()
@@ -171,6 +174,7 @@ func (p *program) follow(events, untimed int64) (l lap, err error) {
 		}
 		word, numbers, _ := strings.Cut(*line, " ")
 		switch word {
+		case "START":
 		case "HALF":
 			read = events / 2
 		case "READ":
@@ -183,8 +187,10 @@ func (p *program) follow(events, untimed int64) (l lap, err error) {
 			l.result.Count += part.Count
 			l.result.Sum += part.Sum
 			results++
+			continue
 		default:
 			fmt.Fprintln(p.log, *line)
+			continue
 		}
 		if l.timed == 0 && read >= untimed {
 			l.timed = events - read
@@ -194,7 +200,7 @@ func (p *program) follow(events, untimed int64) (l lap, err error) {
 		}
 	}
 	if l.timed <= 0 {
-		return l, errors.New("the program printed RESULT, but neither HALF nor enough lines READ before it")
+		return l, errors.New("the program printed RESULT, but not START, HALF or enough lines READ before it")
 	}
 	l.to, err = p.meter.mark()
 	return l, err

@@ -84,7 +84,8 @@ type mean struct {
 // comparisons are the ratios that are reported. Where a system has several peers, the better peer in each row counts.
 var comparisons = []struct{ system, peers string }{
 	{"go", "flink"}, {"go", "loop"}, {"go", "psql"}, {"java", "flink"}, {"typescript", "flink"}, {"python", "flink"},
-	{"python", "python-released"}, {"python", "quix"}, {"python", "bytewax"}, {"python", "quix or bytewax"}, {"nodes", "nodes-released"},
+	{"python", "python-released"}, {"python", "quix"}, {"python", "bytewax"}, {"python", "pathway"},
+	{"python", "quix or bytewax"}, {"nodes", "nodes-released"},
 }
 
 // summarize fills in the figures of the report.

@@ -32,6 +32,7 @@ var systems = []system{
 	{name: "python-released", folder: "python", nodes: true, released: true},
 	{name: "quix", folder: "python"},
 	{name: "bytewax", folder: "python"},
+	{name: "pathway", folder: "python"},
 	{name: "psql", folder: "psql"},
 	{name: "nodes", nodes: true},
 	{name: "nodes-released", nodes: true, released: true},
@@ -57,13 +58,16 @@ func (s system) runs(r row) bool {
 		return r.query == "append"
 	case r.ofConnectors():
 		return s.name == "go" || s.name == "flink" || r.query == "upsert" && (s.name == "python" || s.name == "quix")
-	case r.twoWorkers || r.query == "table":
+	case r.twoWorkers || r.query == "table" && s.folder != "python":
 		return s.laps && s.name != "loop"
 	case s.name == "loop":
 		return r.parallelism == 1 && r.backend == "filesystem"
 	}
 	return s.nodes || r.query != "left-interval"
 }
+
+// timesWholeJobs reports whether the system's jobs for the row are timed from their start, each in a new process.
+func (s system) timesWholeJobs(r row) bool { return s.folder == "python" && !r.ofConnectors() }
 
 // workshop builds the systems and knows where they are.
 type workshop struct {

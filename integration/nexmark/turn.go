@@ -133,13 +133,32 @@ func (b *bench) measure(f *fixtures, s system, r row, t *turn) (err error) {
 		defer func() { err = errors.Join(err, c.stop()) }()
 		m.nodes, e.env = c.pids, append(e.env, "HOLDFAST_ADDRESS="+c.addresses)
 	}
-	if r.query == idle {
+	switch {
+	case r.query == idle:
 		err = rest(ctx, m, t)
-	} else {
+	case s.timesWholeJobs(r):
+		return b.runWholeJobs(ctx, s, r, t, dir, e, m)
+	default:
 		err = b.runProgram(ctx, s, r, t, dir, e, m)
 	}
 	t.PeakBytes = m.peaks.sum()
 	return err
+}
+
+// runWholeJobs starts a program again and again, each time without state, until its jobs add up to the flag -steady.
+func (b *bench) runWholeJobs(ctx context.Context, s system, r row, t *turn, dir string, e endpoints, m *meter) error {
+	for t.Laps == 0 || t.Seconds < b.steady.Seconds() {
+		lapDir := filepath.Join(checkpointsIn(dir), fmt.Sprint("lap-", t.Laps)) // the nodes may write only there
+		if err := os.MkdirAll(checkpointsIn(lapDir), 0o755); err != nil {
+			return err
+		}
+		m.program, m.peaks = nil, peaks{}
+		if err := b.runProgram(ctx, s, r, t, lapDir, e, m); err != nil {
+			return err
+		}
+		t.PeakBytes = max(t.PeakBytes, m.peaks.sum())
+	}
+	return nil
 }
 
 // checkpointsIn returns the directory for checkpoints in the directory of a turn.

@@ -1,4 +1,4 @@
-"""What the programs for Holdfast, Quix Streams and Bytewax share: the arguments, the events, and the two lines of output."""
+"""What the programs for Holdfast and its peers share: the arguments, the events, and the two lines of output."""
 
 import os
 import sys
@@ -9,12 +9,13 @@ EVENTS, PARALLELISM = map(int, sys.argv[7:9])
 HALF = EVENTS // 2
 
 PERSON, AUCTION, BID = range(3)
-KINDS = (AUCTION, BID) if QUERY in ("join", "interval", "left-interval") else (PERSON, BID) if QUERY == "as-of" else (BID,)
+JOINS_PERSONS = QUERY in ("table", "as-of")
+KINDS = (AUCTION, BID) if QUERY in ("join", "interval", "left-interval") else (PERSON, BID) if JOINS_PERSONS else (BID,)
 """The kinds of events that the query needs."""
 
-PEER_DELAY_MS = 4000 + EVENTS // 50
-"""How far events may be out of order in Quix Streams and Bytewax. Neither has a watermark that waits for the slowest partition,
-so their windows must also allow for the partitions drifting apart: by a fifth of the input's event time."""
+DELAY_MS = 4000 + EVENTS // 50
+"""How far events may be out of order, in every system. No peer has a watermark that waits for the slowest partition, so the delay
+also allows for the partitions drifting apart: by a fifth of the input's event time."""
 
 PASSES = "warm", "measured"
 """The query upsert reads its orders twice, and writes them to these tables."""
@@ -65,12 +66,15 @@ class Event(TypedDict, total=False):
 read = results = total = 0
 
 
+def print_start() -> None:
+    """Starts the timed part. A program calls this function right before it runs its job."""
+    print("START", flush=True)
+
+
 def wanted(event: Event) -> bool:
-    """Reports whether the query needs an event. It sees every event, so it also prints HALF."""
+    """Counts an event, and reports whether the query needs the event."""
     global read
     read += 1
-    if read == HALF:
-        print("HALF", flush=True)
     return event["kind"] in KINDS
 
 
@@ -123,8 +127,8 @@ def with_bidder(person: Event, bid: Event) -> int:
 
 
 def matches(first: Event, bid: Event) -> list[int]:
-    """Returns what the queries join, interval and table emit for a bid and its auction or person. The peers write all three
-    with keyed state, in which bids wait for that event."""
-    if QUERY == "as-of":
+    """Returns what a join emits for a bid and its auction or person. Quix Streams and Bytewax do all joins with keyed state,
+    in which bids wait for that event."""
+    if JOINS_PERSONS:
         return [with_bidder(first, bid)]
     return [above_start(first, bid)] if QUERY == "join" or 0 <= bid["time"] - first["time"] <= 2000 else []

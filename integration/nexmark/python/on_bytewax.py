@@ -44,7 +44,7 @@ def enrich(state: Joined | None, event: Event) -> tuple[Joined, list[int]]:
 def counted(bids: Stream[Event], field: str, windows: win.Windower[Any]) -> Stream[tuple[str, tuple[int, int]]]:
     """Returns the key, the id of the window, and the count."""
     clock: win.EventClock[Event] = win.EventClock(
-        lambda bid: datetime.fromtimestamp(bid["time"] / 1000, timezone.utc), timedelta(milliseconds=auctions.PEER_DELAY_MS),
+        lambda bid: datetime.fromtimestamp(bid["time"] / 1000, timezone.utc), timedelta(milliseconds=auctions.DELAY_MS),
         to_system_utc=lambda _: None,  # the events are of the past: by default every key would be woken again and again
     )
     return win.count_window("count", bids, clock, windows, lambda bid: str(bid.get(field))).down
@@ -72,7 +72,7 @@ def query(events: Stream[Event]) -> Stream[int]:
             pairs = op.key_on("key", events, auctions.bidder_and_auction)
             return op.key_rm("number", op.stateful_flat_map("last", pairs, last_bid))
         case _:
-            field = "person" if auctions.QUERY == "as-of" else "auction"
+            field = "person" if auctions.JOINS_PERSONS else "auction"
             keyed = op.key_on("key", events, lambda event: str(event.get(field)))
             return op.key_rm("number", op.stateful_flat_map("join", keyed, enrich))
 
@@ -87,6 +87,7 @@ def main() -> None:
     directory = Path(auctions.DIRECTORY.removeprefix("file://"))
     directory.mkdir(parents=True, exist_ok=True)
     init_db_dir(directory, 1)
+    auctions.print_start()
     cli_main(flow, workers_per_process=1, epoch_interval=timedelta(seconds=1), recovery_config=RecoveryConfig(directory))
     auctions.print_result()
 

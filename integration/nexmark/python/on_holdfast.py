@@ -8,25 +8,25 @@ from datetime import timedelta
 from typing import Any
 
 import auctions
-from auctions import AUCTION, BID, PERSON, Event
+from auctions import AUCTION, BID, Event
 
 import holdfast as hf
 
 TEN_SECONDS = timedelta(seconds=10)
 
 
-def topic() -> hf.KafkaSource:
+def topic(name: str = auctions.TOPIC) -> hf.KafkaSource:
     offsets = hf.KafkaOffsetsInitializer
     return hf.KafkaSource(
-        auctions.TOPIC, {"bootstrap.servers": auctions.SERVERS}, starting_offsets=offsets.earliest(), bounded=offsets.latest()
+        name, {"bootstrap.servers": auctions.SERVERS}, starting_offsets=offsets.earliest(), bounded=offsets.latest()
     )
 
 
-def read(env: hf.StreamExecutionEnvironment, uid: str) -> hf.DataStream:
+def read(env: hf.StreamExecutionEnvironment, uid: str, name: str = auctions.TOPIC) -> hf.DataStream:
     has_json = hasattr(hf, "JsonDeserializationSchema")
     deserializer = hf.JsonDeserializationSchema() if has_json else lambda record: json.loads(record.value())
-    times = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(seconds=4))
-    events = env.from_source(topic(), deserializer, uid=uid)
+    times = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(milliseconds=auctions.DELAY_MS))
+    events = env.from_source(topic(name), deserializer, uid=uid)
     return events.assign_timestamps_and_watermarks(times.with_timestamp_assigner(lambda event: event["time"]))
 
 
@@ -83,11 +83,10 @@ def left_interval(events: hf.DataStream) -> hf.DataStream:
     return pairs.between(timedelta(milliseconds=-100), timedelta(0)).process(price, uid="join")
 
 
-def table(events: hf.DataStream, table_events: hf.DataStream) -> hf.DataStream:
-    """The table has a source of its own, because a table is read to its end before time goes on."""
-    persons = only(PERSON, table_events).map(lambda person: (person["person"], person))
+def table(env: hf.StreamExecutionEnvironment, events: hf.DataStream, as_of: bool) -> hf.DataStream:
+    persons = read(env, "persons", f"{auctions.TOPIC}-persons").map(lambda person: (person["person"], person))
     bids = by("person", only(BID, events))
-    return bids.join_table(persons, lambda bid, person: auctions.with_bidder(person, bid), as_of=True, uid="join")
+    return bids.join_table(persons, lambda bid, person: auctions.with_bidder(person, bid), as_of=as_of, uid="join")
 
 
 class Highest(hf.AggregateFunction):
@@ -143,10 +142,12 @@ def main() -> None:
         "join": lambda events: by("auction", events).flat_map(enrich, uid="join"),
         "interval": interval,
         "left-interval": left_interval,
-        "as-of": lambda events: table(events, read(env, "persons")),
+        "table": lambda events: table(env, events, as_of=False),
+        "as-of": lambda events: table(env, events, as_of=True),
         "top": top,
     }
     queries[auctions.QUERY](read(env, "events").filter(auctions.wanted)).filter(auctions.tally).print()
+    auctions.print_start()
     env.execute(auctions.JOB)
     auctions.print_result()
 

@@ -18,7 +18,7 @@ from quixstreams.sinks.community.postgresql import PostgreSQLSink
 
 MARKER = -1  # the kind of an event that marks the end
 MARKERS = 64  # with different keys, so that each partition gets some
-LATER_MS = auctions.PEER_DELAY_MS + 60_000  # than the last event
+LATER_MS = auctions.DELAY_MS + 60_000  # than the last event
 
 arrived = 0  # markers
 
@@ -95,13 +95,13 @@ def query(app: Application, events: StreamingDataFrame) -> StreamingDataFrame:
         case "map":
             return converted(app, events)
         case "sliding":
-            return counted(by("auction").hopping_window(10_000, 2_000, grace_ms=auctions.PEER_DELAY_MS))
+            return counted(by("auction").hopping_window(10_000, 2_000, grace_ms=auctions.DELAY_MS))
         case "sessions":
-            return counted(by("person").session_window(10_000, grace_ms=auctions.PEER_DELAY_MS))
+            return counted(by("person").session_window(10_000, grace_ms=auctions.DELAY_MS))
         case "last":
             return grouped(app, events, auctions.bidder_and_auction).apply(last_bid, stateful=True, expand=True)
         case _:
-            return by("person" if auctions.QUERY == "as-of" else "auction").apply(enrich, stateful=True, expand=True)
+            return by("person" if auctions.JOINS_PERSONS else "auction").apply(enrich, stateful=True, expand=True)
 
 
 def delete_own_topics() -> None:
@@ -146,6 +146,7 @@ def main() -> None:
         return auctions.print_result()
     app = application(auctions.JOB)
     query(app, app.dataframe(app.topic(auctions.TOPIC, value_deserializer=deserializer()))).filter(auctions.tally)
+    auctions.print_start()
     app.run()
     auctions.print_result()
     delete_own_topics()
