@@ -96,12 +96,12 @@ func (c config) explain(err error) error {
 	if m, ok := errors.AsType[*rows.Mismatch](err); ok {
 		return publish.Misfit(c.table, "the rows do not fit the table %q: %v", c.table, m)
 	}
-	cause, lasting := causeOf(err)
-	return &publish.Problem{Message: fmt.Sprintf("cannot write to %s: %s", c.place(), cause), Transient: !lasting, Err: err}
+	cause, lasting := CauseOf(err)
+	return &publish.Problem{Message: fmt.Sprintf("cannot write to %s: %s", c.Place(), cause), Transient: !lasting, Err: err}
 }
 
-// causeOf describes an error, and reports whether the error needs the user's attention. pgx has no types for some errors.
-func causeOf(err error) (cause string, lasting bool) {
+// CauseOf describes an error, and reports whether the error needs the user's attention. pgx has no types for some errors.
+func CauseOf(err error) (cause string, lasting bool) {
 	server, _ := errors.AsType[*pgconn.PgError](err)
 	unverified, _ := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {

@@ -56,11 +56,11 @@ func (w *writer) awaitRelatives(ctx context.Context, r publish.Row) error {
 // to this one.
 func (w *writer) relationTo(ctx context.Context, other connector.Backlog) (related, isChild bool, _ error) {
 	c, err := parse(other.Spec)
-	if err != nil || c.place() != w.to.place() {
+	if err != nil || c.Place() != w.to.Place() {
 		return false, false, nil //nolint:nilerr // that sink reports its own problem
 	}
-	literal, qualified := c.tableNames()
-	r := w.to.db.query(ctx, relationQuery, w.oid, literal, qualified)
+	names := TableNames(c.table)
+	r := w.to.db.query(ctx, relationQuery, w.oid, names[0], names[1])
 	if r.Err != nil {
 		return false, false, r.Err
 	}

@@ -19,6 +19,12 @@ var kinds = map[int]rows.Kind{
 	pgtype.DateOID: rows.Date, pgtype.TimeOID: rows.Time, pgtype.TimestampOID: rows.Timestamp, pgtype.TimestamptzOID: rows.Instant,
 }
 
+// KindOf returns the kind of row values that a type has. It returns false for bytes, JSON, and the types whose values are text.
+func KindOf(oid uint32) (rows.Kind, bool) {
+	kind, ok := kinds[int(oid)]
+	return kind, ok
+}
+
 func typeOf(kind rows.Kind, modifier int) rows.Type {
 	const maxScale, microseconds = 1000, 6
 	t := rows.Type{Kind: kind}
@@ -51,7 +57,7 @@ func parsingEncoder(conv *rows.Converter, t rows.Type) encoder {
 				return append(dst, word...), nil
 			}
 			var again error
-			if out, again = conv.AppendScalar(dst, rows.Quote(respelled(t.Kind, text)), &t); again != nil {
+			if out, again = conv.AppendScalar(dst, rows.Quote(Respelled(t.Kind, text)), &t); again != nil {
 				return dst, err
 			}
 		}
@@ -94,8 +100,8 @@ func wordOf(kind rows.Kind, text string) string {
 	return ""
 }
 
-// `respelled` converts a UUID or a year from PostgreSQL's notation to the notation of rows.
-func respelled(kind rows.Kind, text string) string {
+// Respelled converts a UUID or a year from PostgreSQL's notation to the notation of rows.
+func Respelled(kind rows.Kind, text string) string {
 	if kind == rows.UUID {
 		return strings.Trim(text, "{}")
 	}

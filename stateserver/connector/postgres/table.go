@@ -82,13 +82,12 @@ func isTrue(value []byte) bool { return string(value) == "t" }
 // describe reads the table's schema, and checks that the sink can write to the table. The table's name is taken literally, or else
 // as schema.table, or else in lower case.
 func describe(ctx context.Context, db *connection, c config) (*table, error) {
-	literal, qualified := c.tableNames()
-	r := db.query(ctx, tableQuery, literal, qualified, unquoted(qualified))
+	r := db.query(ctx, tableQuery, TableNames(c.table)...)
 	if r.Err != nil {
 		return nil, r.Err
 	}
 	if len(r.Rows) == 0 {
-		return nil, publish.Misfit(c.table, "%s has no table %q; create it, or correct the name", c.place(), c.table)
+		return nil, publish.Misfit(c.table, "%s has no table %q; create it, or correct the name", c.Place(), c.table)
 	}
 	row := r.Rows[0]
 	t := &table{oid: string(row[0]), name: string(row[1]), rowSecurity: isTrue(row[2]), rules: isTrue(row[7])}

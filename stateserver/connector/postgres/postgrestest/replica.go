@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -17,7 +18,7 @@ func (s *Server) StartReplica() *Server {
 	dir, err := os.MkdirTemp("", "holdfast-postgres-")
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	replica := &Server{Address: testport.Free(s.t, 1)[0], t: s.t, dir: dir, settings: []string{"fsync=off"}}
+	replica := &Server{Address: testport.Free(s.t, 1)[0], t: s.t, dir: dir, settings: slices.Clone(s.settings)}
 	replica.own(dir)
 	s.stop()
 	require.NoError(s.t, exec.Command("cp", "-a", filepath.Join(s.dir, "data"), dir).Run())

@@ -57,6 +57,14 @@ func Start(t testing.TB, settings ...string) *Server {
 	return s
 }
 
+// StartLogical is like Start, for a server whose changes the user `app` may follow.
+func StartLogical(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	s := Start(t, append([]string{"wal_level=logical", "max_replication_slots=64", "max_wal_senders=64"}, settings...)...)
+	s.Query(t, "RESET ROLE; ALTER ROLE app REPLICATION")
+	return s
+}
+
 func (s *Server) stop() {
 	if s.process != nil {
 		_ = s.process.Signal(syscall.SIGQUIT) // unlike SIGKILL, this frees the shared memory
@@ -66,6 +74,9 @@ func (s *Server) stop() {
 
 // URL returns the address of the database for the user `app`.
 func (s *Server) URL() string { return "postgres://app@" + s.Address + "/shop" }
+
+// DataDir returns the directory with the server's files.
+func (s *Server) DataDir() string { return filepath.Join(s.dir, "data") }
 
 // Pid returns the id of the server's main process.
 func (s *Server) Pid() int { return s.process.Pid() }
@@ -177,7 +188,11 @@ func (s *Server) run(program string, args ...string) *child.Process {
 }
 
 // `programs` returns the directory that holds the server binaries, which scripts/postgres.sh fetches on first use.
+// HOLDFAST_TEST_POSTGRES names another directory, for another version.
 var programs = sync.OnceValues(func() (string, error) {
+	if dir := os.Getenv("HOLDFAST_TEST_POSTGRES"); dir != "" {
+		return dir, nil
+	}
 	module, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {
 		return "", fmt.Errorf("find the checkout: %w", err)
