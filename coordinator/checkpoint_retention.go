@@ -135,6 +135,9 @@ func (m *Machine) applyFilesDeleted(c *internalv1.FilesDeleted) *internalv1.Comm
 	if c.Topics {
 		j.DeleteTopics = false
 	}
+	if c.Slots && Ended(j.Status) && holdsSlots(j) {
+		j.SlotsReleased = true
+	}
 	m.touch(j)
 	return &internalv1.CommandResult{}
 }
@@ -208,7 +211,7 @@ func (view *View) directoryGoes(j jobState) bool {
 
 // `outstanding` reports whether a job still has files to write or delete, or output to publish.
 func outstanding(j jobState) bool {
-	return outputWaits(j) || j.DeleteDirectory || j.DeleteRestored || j.DeleteTopics || len(j.Deletions) > 0 ||
+	return outputWaits(j) || j.DeleteDirectory || j.DeleteRestored || j.DeleteTopics || holdsSlots(j) || len(j.Deletions) > 0 ||
 		slices.ContainsFunc(j.History, func(c *holdfastv1.Checkpoint) bool { return pinned(c) || metadataDue(j, c) })
 }
 

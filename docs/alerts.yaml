@@ -71,6 +71,17 @@ groups:
         expr: max by (subject, resource) (holdfast_stateserver_quota_used{resource!="subtasks"} / holdfast_stateserver_quota_limit) > 0.8
         annotations:
           summary: The subject {{ $labels.subject }} uses {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}.
+      - alert: HoldfastSlotRetainsLog
+        expr: max by (job_name, operator) (holdfast_stateserver_source_slot_retained_bytes) > 5 * 2^30
+        for: 5m
+        annotations:
+          summary: The database keeps {{ $value | humanize1024 }}B of log for {{ $labels.operator }} of job {{ $labels.job_name }}. Let the job run, or purge it.
+      - alert: HoldfastSlotNearlyLost
+        expr: >-
+          max by (job_name, operator) (holdfast_stateserver_source_slot_retained_bytes
+          / (holdfast_stateserver_source_slot_retained_bytes + holdfast_stateserver_source_slot_safe_bytes)) > 0.8
+        annotations:
+          summary: The slot of {{ $labels.operator }} of job {{ $labels.job_name }} has reached {{ $value | humanizePercentage }} of max_slot_wal_keep_size.
       - alert: HoldfastSinkNeedsDecision
         expr: max by (job_name) (holdfast_coordinator_sinks_with_problem) > 0
         annotations:

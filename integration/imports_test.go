@@ -96,6 +96,7 @@ var serverRooms = map[string][]string{
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"inspect", "failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
 	"tracing":   {},
+	"upstream":  {"connector"},
 	"runner":    {"connector"},
 	"intake":    {"failure", "link"},
 	"rest":      {"access", "failure", "intake", "jobview"},

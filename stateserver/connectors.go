@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
@@ -28,6 +30,7 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 	if err != nil {
 		return nil, err
 	}
+	spec.Owner.ClusterID, spec.Owner.JobName = s.node.ClusterID(), job
 	return table.Sources[spec.Connector].Open(ctx, spec, table.Env)
 }
 
@@ -37,4 +40,10 @@ func (s *Server) ClaimSinks(ctx context.Context, jobName, operatorUID string) {
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 	s.publishers.Claim(ctx, jobName, operatorUID)
+}
+
+// describeFlow adds what only the leader knows to a job's description: the recent rates, and the replication slots.
+func (s *Server) describeFlow(view *coordinator.View, d *holdfastv1.JobDescription) {
+	s.lead.DescribeFlow(view, d)
+	d.ReplicationSlots = s.upstream.SlotsOf(d.GetSummary().GetName())
 }

@@ -47,7 +47,7 @@ func (s *Server) makePorts() (err error) {
 	s.access, err = access.New(s.node, access.Config{
 		Settings: s.cfg.Access, Certificates: s.cfg.ClientCertificates, CaughtUp: s.caughtUp, AwaitCaughtUp: s.awaitCaughtUp,
 		ClusterVersion: s.admin.SettledVersion, Logger: s.log,
-		NeedsOf: s.cfg.Connectors.NeedsOf,
+		NeedsOf: s.cfg.Connectors.NeedsOf, NeedsOfSlot: s.cfg.Connectors.NeedsOfSlot,
 	})
 	if err != nil {
 		return err

@@ -37,6 +37,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/stream"
 	"github.com/holdfast-io/holdfast/stateserver/tracing"
+	"github.com/holdfast-io/holdfast/stateserver/upstream"
 )
 
 // Config holds the settings of a Server.
@@ -132,6 +133,7 @@ type Server struct {
 	exchange *exchange.Exchange
 	lead     *leader.Leadership
 	exporter *leader.Exporter
+	upstream *upstream.Watcher
 	admin    *admin.Services
 	access   *access.Guard
 	backups  *backup.Schedule
@@ -199,9 +201,10 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		MaxBacklogBytes: cfg.BacklogBytes,
 	}, cfg.Logger, s.node.Now)
 	s.exporter = leader.NewExporter(s.node, s.lead, s.directories, s.states.Source, s.publishers.DeleteTopics, s.log)
+	s.upstream = upstream.NewWatcher(s.node, s.lead.Leads, cfg.Connectors, s.log)
 	s.admin = admin.New(s.node, admin.Config{
 		States: s.states, Storages: cfg.Storages, Connectors: cfg.Connectors, Publishers: s.publishers, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,
-		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.lead.DescribeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets, Inspect: s.sessions.Inspect,
+		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.describeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets, Inspect: s.sessions.Inspect,
 		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
 		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, History: &s.history, Logger: cfg.Logger,
@@ -228,7 +231,7 @@ func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
 	}
-	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, limitsCollector{s}, s.exchange}) {
+	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, limitsCollector{s}, s.exchange, s.upstream}) {
 		if err := s.cfg.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}
@@ -264,6 +267,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.watchMemory(s.ctx) })
 	s.node.Go(func() { s.watchDisk(s.ctx) })
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
+	s.node.Go(func() { s.upstream.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
 	s.node.Go(func() { s.tracer.Follow(s.ctx, s.node) })
 	s.node.Go(func() { s.backups.Run(s.ctx) })

@@ -31,6 +31,8 @@ type Config struct {
 	ClusterVersion func(ctx context.Context) (uint32, *holdfastv1.Error)
 	// NeedsOf returns the secrets and locations that a node would use to publish a sink.
 	NeedsOf func(*holdfastv1.SinkSpec) connector.Needs
+	// NeedsOfSlot returns those that the leader would use for the replication slot of a source. It may be nil.
+	NeedsOfSlot func(*holdfastv1.SourceSpec) connector.Needs
 	Logger  *slog.Logger
 }
 

@@ -147,6 +147,9 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 		if e := RequireSink(ctx, name, o.GetSink()); e != nil {
 			return e
 		}
+		if e := requireSlot(ctx, name, o.GetSource()); e != nil {
+			return e
+		}
 	}
 	if r.GetRestore().GetJob() == "" {
 		return nil

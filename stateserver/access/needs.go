@@ -20,6 +20,14 @@ func RequireSink(ctx context.Context, job string, sink *holdfastv1.SinkSpec) *ho
 	return nil
 }
 
+// requireSlot is like RequireSink, for a source whose replication slot the leader watches.
+func requireSlot(ctx context.Context, job string, source *holdfastv1.SourceSpec) *holdfastv1.Error {
+	if c := callerOf(ctx); c != nil && c.guard.cfg.NeedsOfSlot != nil {
+		return RequireNeeds(ctx, job, c.guard.cfg.NeedsOfSlot(source))
+	}
+	return nil
+}
+
 // RequireNeeds refuses the RPC unless the named job may use the given secrets and locations.
 func RequireNeeds(ctx context.Context, job string, needs connector.Needs) *holdfastv1.Error {
 	if c := callerOf(ctx); c != nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
@@ -176,6 +177,9 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, res.JobId, spec, before)...)
 		out.Warnings = append(out.Warnings, jobspec.ShiftedResults(spec)...)
 		out.Notes = append(out.Notes, jobspec.DelayedOutput(spec)...)
+	}
+	if from := r.GetRestore(); !res.Joined && out.ReplacesGeneration == 0 && (from.GetPath() != "" || from.GetCheckpointId() != 0) {
+		out.Warnings = append(out.Warnings, jobview.GapsOfOlderState(spec)...)
 	}
 	if res.Joined && r.Fresh && !sameRun {
 		out.Warnings = append(out.Warnings, "the job does not start afresh, because this version of it is running already")

@@ -4,6 +4,7 @@ package connector
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
@@ -22,7 +23,12 @@ type Spec struct {
 	// RowType lists the fields of the type into which a program reads the source's rows. It uses the same notation as declared
 	// columns, and may be empty.
 	RowType string
+	// Owner is set for a source that is opened, watched or released.
+	Owner Owner
 }
+
+// Owner identifies a source across all versions and runs of its job.
+type Owner struct{ ClusterID, JobName, OperatorUID string }
 
 // Place is a database, a registry or a set of files. If the cluster has rules, a job needs a grant for each place.
 type Place struct {
@@ -118,3 +124,22 @@ type Assignment struct {
 	Fenced func()
 	Log    *slog.Logger
 }
+
+// SlotHolder is a source with the trait HoldsSlot. The leader calls it, whether or not the source's job runs.
+type SlotHolder interface {
+	// Slot returns the state of the source's replication slot. With an error, only the slot's name is set.
+	Slot(context.Context, Spec, *Env) (Slot, error)
+	// Release drops what the source has created in its database. It is called again after any error except [ErrSlotStays].
+	Release(context.Context, Spec, *Env) error
+}
+
+// Slot describes a replication slot.
+type Slot struct {
+	Name string
+	// RetainedBytes is the size of the log that the slot keeps. SafeBytes is how much more it may keep, or nil without a limit.
+	RetainedBytes int64
+	SafeBytes     *int64
+}
+
+// ErrSlotStays means that a slot was not dropped, and that retrying will not help.
+var ErrSlotStays = errors.New("the replication slot stays")

@@ -111,6 +111,16 @@ func (t *Table) NeedsOf(spec *holdfastv1.SinkSpec) Needs {
 	return Needs{Secrets: t.Env.Secrets.Named(spec.Properties), Places: places}
 }
 
+// NeedsOfSlot returns the secrets and locations that the leader would use to watch and drop the replication slot of a source. They are
+// empty for a source without a slot, which only a program's stream can open. `spec` may be nil.
+func (t *Table) NeedsOfSlot(spec *holdfastv1.SourceSpec) Needs {
+	if _, holds := t.Sources[spec.GetConnector()].(SlotHolder); !holds {
+		return Needs{}
+	}
+	places, _ := t.CheckSource(Spec{Connector: spec.Connector, Topics: spec.Topics, Properties: spec.Properties}) // an invalid source is never used
+	return Needs{Secrets: t.Env.Secrets.Named(spec.Properties), Places: places}
+}
+
 // Published reports whether the nodes publish a sink. Programs write all other sinks themselves.
 func Published(spec *holdfastv1.SinkSpec) bool {
 	return spec.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE

@@ -143,6 +143,7 @@ func jobPage(j *job, p *page) error {
 	if n := len(notices.Rows); n > 0 {
 		findings = append(findings, notice{Tone: warn, Text: "The operators have " + plural(n, "notice") + " about the job's results.", Link: link{Text: "Go to the notices", Path: "#notices"}})
 	}
+	findings = append(findings, j.sourceNotices()...)
 	if len(findings) > 0 {
 		p.add(block{Notices: findings})
 	}
@@ -157,6 +158,18 @@ func jobPage(j *job, p *page) error {
 	p.add(timeline)
 	p.add(j.recentLog()...)
 	return nil
+}
+
+// sourceNotices describes each source that follows a database.
+func (j *job) sourceNotices() (out []notice) {
+	for _, s := range jobview.Sources(j.JobDescription) {
+		tone := good
+		if s.SlotProblem != "" || s.LagMs == nil {
+			tone = warn
+		}
+		out = append(out, notice{Tone: tone, Text: fmt.Sprintf("Source %s: %s.", s.OperatorUID, lines(s.Text()))})
+	}
+	return out
 }
 
 func (j *job) tiles() []fact {

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesource"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
@@ -15,7 +16,7 @@ func newConnectors(env *connector.Env, delivery *program.Sink, added ...connecto
 	own := []connector.Entry{
 		{Name: "filesystem", Source: filesource.Connector{}, Sink: filesink.Sink{}},
 		{Name: "kafka", Source: kafka.Source{}, Sink: kafka.NewSink()},
-		{Name: "postgres", Sink: postgres.Sink{}},
+		{Name: "postgres", Source: pgsource.Connector{}, Sink: postgres.Sink{}},
 		{Name: "program", Sink: delivery},
 	}
 	table := connector.NewTable(env)

@@ -43,15 +43,17 @@ func (b *planner) sourceOf(i int, s *simplev1.Step, uid string) (source.Source, 
 	case *simplev1.Step_GivenSource:
 		return newGiven(kind.GivenSource.GetRecords())
 	case *simplev1.Step_ConnectorSource:
-		return b.connectorSource(kind.ConnectorSource)
+		return b.connectorSource(uid, kind.ConnectorSource)
 	case *simplev1.Step_ProgramSource:
 		return b.programSource(i, uid, kind.ProgramSource)
 	}
 	return nil, errors.New("the step must be a source")
 }
 
-func (b *planner) connectorSource(c *simplev1.ConnectorSource) (source.Source, error) {
-	src, err := b.session.cfg.Node().Source(b.session.ctx, b.job, sourceSpec(c))
+func (b *planner) connectorSource(uid string, c *simplev1.ConnectorSource) (source.Source, error) {
+	spec := sourceSpec(c)
+	spec.Owner.OperatorUID = uid
+	src, err := b.session.cfg.Node().Source(b.session.ctx, b.job, spec)
 	if stateful, ok := src.(source.Stateful); ok && c.GetWatermarks() != nil {
 		src = ordered{stateful}
 	}

@@ -9,11 +9,15 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
 // flowEvery is the shortest interval over which rates are measured. Clients report their progress with each heartbeat, every 3
 // seconds.
 const flowEvery = time.Second
+
+// maxActivityBytes limits the text in which a source says what it does.
+const maxActivityBytes = 500
 
 // `flow` measures the throughput of the attempt that a stream holds. session.mu guards this struct.
 type flow struct {
@@ -46,6 +50,7 @@ func (x *session) measure(p *holdfastv1.SourceProgress) {
 	if !h.last.at.IsZero() {
 		h.fresh, h.hottest = x.hold.edges.with(h.last.rates(t)), 0
 		x.hold.time.describe(h.fresh)
+		h.fresh.Activity, h.fresh.LagMs = failure.Cut(p.Activity, maxActivityBytes), p.LagMs
 		h.fresh.Totals, h.fresh.Functions = x.totals(slices.Concat(p.Totals, x.metricsNotice())), x.hold.probed.functions
 		if hot := h.fresh.HotKeys; len(hot) > 0 {
 			h.hottest = hot[0].Percent

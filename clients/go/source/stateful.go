@@ -1,6 +1,9 @@
 package source
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // Stateful is a [Source] that needs more than an offset to continue, such as a cursor or the names of finished files. The source's
 // readers must implement [StatefulReader], and a job with such a source takes checkpoints.
@@ -23,6 +26,27 @@ type StatefulReader interface {
 	// later attempt gets the elements of all readers in OpenOptions.State, and keeps the elements that belong to the reader's own
 	// splits.
 	State() [][]byte
+}
+
+// Committer is a [StatefulReader] whose external system keeps input until the reader confirms it, as a replication slot does.
+type Committer interface {
+	// Commit receives the reader's state in a completed checkpoint, from which the job would restart. A checkpoint may complete
+	// without this call. Commit must return immediately, and may be called concurrently with Poll.
+	Commit(state [][]byte)
+}
+
+// Reporter is a [Reader] that describes its progress for `holdfast describe` and the console.
+type Reporter interface {
+	// Report must not make network calls, and may be called concurrently with Poll.
+	Report() Report
+}
+
+// Report describes the progress of a [Reporter].
+type Report struct {
+	// Activity says in a line what the reader does or waits for. It is empty if the reader just follows its input.
+	Activity string
+	// CurrentAt is the latest time whose input the reader has returned completely. It is zero if that is unknown.
+	CurrentAt time.Time
 }
 
 // Lister is a [StatefulReader] that repeatedly lists the available input, as in a watched directory.

@@ -37,6 +37,13 @@ func (s OpenSource) CommitForDisplay(positions []source.Position) {
 	s.connector.CommitForDisplay(slices.Clone(positions[:known]))
 }
 
+// Commit passes a stateful source's state in a completed checkpoint to a connector that confirms its input.
+func (s OpenSource) Commit(state [][]byte) {
+	if committer, ok := s.connector.(source.Committer); ok {
+		committer.Commit(state)
+	}
+}
+
 // HighWatermarks returns where the splits end, as far as the connector knows.
 func (s OpenSource) HighWatermarks() []int64 {
 	if r, ok := s.connector.(source.HighWatermarker); ok {

@@ -32,8 +32,10 @@ type barrier struct {
 	positions []source.Position
 	ends      []int64
 	operator  operatorSnapshot
-	totals    []*holdfastv1.OperatorTotals
-	output    []mark
+	// sourceState holds the elements of a stateful source at the cut.
+	sourceState [][]byte
+	totals      []*holdfastv1.OperatorTotals
+	output      []mark
 }
 
 // endsJob reports whether the job ends with the checkpoint.

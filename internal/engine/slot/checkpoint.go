@@ -62,7 +62,7 @@ func (a *attempt) settle(ctx context.Context) error {
 func (a *attempt) cut(b *barrier) error {
 	n := b.GetCheckpointId()
 	crashpoint.Hit(crashpoint.BarrierReceived)
-	b.operator = a.operatorSnapshot(n)
+	b.operator, b.sourceState = a.operatorSnapshot(n), a.source.elements
 	if err := a.direct.write(); err != nil {
 		return err
 	}
@@ -124,6 +124,7 @@ func (a *attempt) decided(n uint64) {
 	if b := a.barriers.complete(n); b != nil {
 		a.reports.covered = true
 		a.opened.CommitForDisplay(b.positions)
+		a.opened.Commit(b.sourceState)
 	}
 }
 

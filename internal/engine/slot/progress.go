@@ -17,6 +17,7 @@ type progress struct {
 	records   uint64
 	positions []source.Position
 	reader    source.HighWatermarker // nil if the source does not know where its splits end
+	reporter  source.Reporter        // nil if the source has no report
 	splits    []source.Split
 	inHand    *holdfastv1.RecordPlace // the current record; nil if there is none, or if the host does not need it
 	times     taskTimes
@@ -33,6 +34,7 @@ func (p *progress) begin(attempt uint64, reader source.Reader, splits []source.S
 	defer p.mu.Unlock()
 	p.attempt, p.records, p.positions, p.splits = attempt, 0, p.positions[:0], splits
 	p.reader, _ = reader.(source.HighWatermarker)
+	p.reporter, _ = reader.(source.Reporter)
 	p.times, p.totals = taskTimes{since: time.Now()}, nil
 	p.failed.Store(0)
 	p.late.Store(0)
@@ -56,7 +58,7 @@ func (p *progress) counted(totals []*holdfastv1.OperatorTotals) {
 func (p *progress) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.attempt, p.reader, p.inHand = 0, nil, nil
+	p.attempt, p.reader, p.reporter, p.inHand = 0, nil, nil, nil
 }
 
 // `report` returns the progress for a heartbeat, or nil while there is no attempt.
@@ -67,6 +69,13 @@ func (p *progress) report() *holdfastv1.SourceProgress {
 		return nil
 	}
 	out := &holdfastv1.SourceProgress{Attempt: p.attempt, Records: p.records, FailedRecords: p.failed.Load(), LateRecords: p.late.Load(), Times: p.times.report(), Totals: p.totals}
+	if p.reporter != nil {
+		report := p.reporter.Report()
+		out.Activity = clip(report.Activity)
+		if !report.CurrentAt.IsZero() {
+			out.LagMs = new(uint64(max(time.Since(report.CurrentAt), 0).Milliseconds()))
+		}
+	}
 	if p.reader == nil {
 		return out
 	}

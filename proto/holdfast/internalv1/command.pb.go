@@ -2077,7 +2077,9 @@ type FilesDeleted struct {
 	// Set if the claimed snapshot that the job was restored from has been deleted.
 	Restored bool `protobuf:"varint,4,opt,name=restored,proto3" json:"restored,omitempty"`
 	// The managed topics of the job are deleted, or are kept permanently. From cluster version 6 on.
-	Topics        bool `protobuf:"varint,60,opt,name=topics,proto3" json:"topics,omitempty"`
+	Topics bool `protobuf:"varint,60,opt,name=topics,proto3" json:"topics,omitempty"`
+	// The replication slots of the job are dropped, or are kept permanently. From cluster version 11 on.
+	Slots         bool `protobuf:"varint,61,opt,name=slots,proto3" json:"slots,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2143,6 +2145,13 @@ func (x *FilesDeleted) GetRestored() bool {
 func (x *FilesDeleted) GetTopics() bool {
 	if x != nil {
 		return x.Topics
+	}
+	return false
+}
+
+func (x *FilesDeleted) GetSlots() bool {
+	if x != nil {
+		return x.Slots
 	}
 	return false
 }
@@ -5157,13 +5166,14 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x12\x14\n" +
 	"\x05chunk\x18\x03 \x01(\x04R\x05chunk\x125\n" +
 	"\bsections\x18\x04 \x03(\v2\x19.holdfast.v1.FlushSectionR\bsections\x12\x12\n" +
-	"\x04last\x18\x05 \x01(\bR\x04last\"\x8d\x01\n" +
+	"\x04last\x18\x05 \x01(\bR\x04last\"\xa3\x01\n" +
 	"\fFilesDeleted\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n" +
 	"\x05files\x18\x02 \x03(\tR\x05files\x12\x1c\n" +
 	"\tdirectory\x18\x03 \x01(\bR\tdirectory\x12\x1a\n" +
 	"\brestored\x18\x04 \x01(\bR\brestored\x12\x16\n" +
-	"\x06topics\x18< \x01(\bR\x06topics\"\xbf\x01\n" +
+	"\x06topics\x18< \x01(\bR\x06topics\x12\x14\n" +
+	"\x05slots\x18= \x01(\bR\x05slots\"\xbf\x01\n" +
 	"\fRecordExport\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12#\n" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12\x1c\n" +

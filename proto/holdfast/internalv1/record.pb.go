@@ -426,6 +426,8 @@ type Job struct {
 	TopicsSettled bool `protobuf:"varint,102,opt,name=topics_settled,json=topicsSettled,proto3" json:"topics_settled,omitempty"`
 	// From cluster version 8 on: the managed topics that this job, or one that it continues, created. Oldest first.
 	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,103,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
+	// The replication slots of the job's sources have been dropped, or belong to another job now. From cluster version 11 on.
+	SlotsReleased bool `protobuf:"varint,104,opt,name=slots_released,json=slotsReleased,proto3" json:"slots_released,omitempty"`
 	// The job's owner, as in JobDescription. From cluster version 8 on.
 	Owner string `protobuf:"bytes,120,opt,name=owner,proto3" json:"owner,omitempty"`
 	// From cluster version 8 on: hosts that were lost since the job last made progress.
@@ -936,6 +938,13 @@ func (x *Job) GetCreatedTopics() []*v1.CreatedTopic {
 		return x.CreatedTopics
 	}
 	return nil
+}
+
+func (x *Job) GetSlotsReleased() bool {
+	if x != nil {
+		return x.SlotsReleased
+	}
+	return false
 }
 
 func (x *Job) GetOwner() string {
@@ -2462,7 +2471,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
 	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
 	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12*\n" +
-	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\x8d\x18\n" +
+	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xb4\x18\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2547,7 +2556,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0esavepoint_made\x18d \x01(\bR\rsavepointMade\x12#\n" +
 	"\rdelete_topics\x18e \x01(\bR\fdeleteTopics\x12%\n" +
 	"\x0etopics_settled\x18f \x01(\bR\rtopicsSettled\x12@\n" +
-	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\x12\x14\n" +
+	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\x12%\n" +
+	"\x0eslots_released\x18h \x01(\bR\rslotsReleased\x12\x14\n" +
 	"\x05owner\x18x \x01(\tR\x05owner\x12>\n" +
 	"\n" +
 	"lost_hosts\x18y \x01(\v2\x1f.holdfast.internal.v1.LostHostsR\tlostHosts\x12/\n" +

@@ -2875,7 +2875,11 @@ type SourceTraits struct {
 	// Set if a split's offset is the number of bytes that have been read.
 	CountsBytes bool `protobuf:"varint,5,opt,name=counts_bytes,json=countsBytes,proto3" json:"counts_bytes,omitempty"`
 	// The splits are partitions of Kafka topics, which can be read again from any offset.
-	ReadsTopics   bool `protobuf:"varint,6,opt,name=reads_topics,json=readsTopics,proto3" json:"reads_topics,omitempty"`
+	ReadsTopics bool `protobuf:"varint,6,opt,name=reads_topics,json=readsTopics,proto3" json:"reads_topics,omitempty"`
+	// The records are changes of rows, including updates and deletes. Their order matters, and a window must not count them.
+	Changes bool `protobuf:"varint,7,opt,name=changes,proto3" json:"changes,omitempty"`
+	// The source has a replication slot, which makes its database keep log until the job's state is given up.
+	HoldsSlot     bool `protobuf:"varint,8,opt,name=holds_slot,json=holdsSlot,proto3" json:"holds_slot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2948,6 +2952,20 @@ func (x *SourceTraits) GetCountsBytes() bool {
 func (x *SourceTraits) GetReadsTopics() bool {
 	if x != nil {
 		return x.ReadsTopics
+	}
+	return false
+}
+
+func (x *SourceTraits) GetChanges() bool {
+	if x != nil {
+		return x.Changes
+	}
+	return false
+}
+
+func (x *SourceTraits) GetHoldsSlot() bool {
+	if x != nil {
+		return x.HoldsSlot
 	}
 	return false
 }
@@ -5001,9 +5019,11 @@ type JobDescription struct {
 	// The connected processes, and the processes that the exceptions refer to, if the leader still remembers them.
 	Processes []*Process `protobuf:"bytes,80,rep,name=processes,proto3" json:"processes,omitempty"`
 	// The job's passes over its Kafka topics, oldest first. From cluster version 11 on.
-	Readings      []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Readings []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
+	// The replication slots of the job's sources, as the leader last saw them.
+	ReplicationSlots []*ReplicationSlot `protobuf:"bytes,150,rep,name=replication_slots,json=replicationSlots,proto3" json:"replication_slots,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobDescription) Reset() {
@@ -5162,6 +5182,93 @@ func (x *JobDescription) GetReadings() []*Reading {
 	return nil
 }
 
+func (x *JobDescription) GetReplicationSlots() []*ReplicationSlot {
+	if x != nil {
+		return x.ReplicationSlots
+	}
+	return nil
+}
+
+// ReplicationSlot describes the slot through which a source follows a database.
+type ReplicationSlot struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The size of the write-ahead log that the database keeps for the slot.
+	RetainedBytes uint64 `protobuf:"varint,3,opt,name=retained_bytes,json=retainedBytes,proto3" json:"retained_bytes,omitempty"`
+	// How much more log may be written before the database gives the slot up. Absent if it has no limit.
+	SafeBytes *int64 `protobuf:"varint,4,opt,name=safe_bytes,json=safeBytes,proto3,oneof" json:"safe_bytes,omitempty"`
+	// Why the sizes are unknown, or empty.
+	Problem       string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplicationSlot) Reset() {
+	*x = ReplicationSlot{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplicationSlot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplicationSlot) ProtoMessage() {}
+
+func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplicationSlot.ProtoReflect.Descriptor instead.
+func (*ReplicationSlot) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *ReplicationSlot) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *ReplicationSlot) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ReplicationSlot) GetRetainedBytes() uint64 {
+	if x != nil {
+		return x.RetainedBytes
+	}
+	return 0
+}
+
+func (x *ReplicationSlot) GetSafeBytes() int64 {
+	if x != nil && x.SafeBytes != nil {
+		return *x.SafeBytes
+	}
+	return 0
+}
+
+func (x *ReplicationSlot) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 // Reading is one pass of a job over its Kafka topics. A new one begins wherever the job may read records again: at a start without state,
 // a restore, or a seek. Dead letters and their copies name their reading, so that no record counts twice (docs/protocol.md, 8.8).
 type Reading struct {
@@ -5179,7 +5286,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5191,7 +5298,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5204,7 +5311,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Reading) GetId() string {
@@ -5248,7 +5355,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5260,7 +5367,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5273,7 +5380,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -5305,7 +5412,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5317,7 +5424,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5330,7 +5437,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -5387,7 +5494,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5399,7 +5506,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5412,7 +5519,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -5544,7 +5651,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5556,7 +5663,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5569,7 +5676,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -5745,7 +5852,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5757,7 +5864,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5770,7 +5877,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -5917,7 +6024,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5929,7 +6036,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5942,7 +6049,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -6010,14 +6117,18 @@ type SubtaskFlow struct {
 	// JobDescription.totals.
 	Totals []*OperatorTotals `protobuf:"bytes,44,rep,name=totals,proto3" json:"totals,omitempty"`
 	// The time spent in each function of the chain. Empty if the client does not measure it.
-	Functions     []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
+	Functions []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
+	// What a source does or waits for, such as the first reading of a table. Empty for most sources.
+	Activity string `protobuf:"bytes,90,opt,name=activity,proto3" json:"activity,omitempty"`
+	// The age of the newest moment whose input a source has read completely. Absent if the source does not know.
+	LagMs         *uint64 `protobuf:"varint,91,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6029,7 +6140,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6042,7 +6153,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -6150,6 +6261,20 @@ func (x *SubtaskFlow) GetFunctions() []*FunctionTime {
 	return nil
 }
 
+func (x *SubtaskFlow) GetActivity() string {
+	if x != nil {
+		return x.Activity
+	}
+	return ""
+}
+
+func (x *SubtaskFlow) GetLagMs() uint64 {
+	if x != nil && x.LagMs != nil {
+		return *x.LagMs
+	}
+	return 0
+}
+
 // HotKey is a key that occurs in many of a subtask's records.
 type HotKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6163,7 +6288,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6175,7 +6300,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6188,7 +6313,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -6220,7 +6345,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6232,7 +6357,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6245,7 +6370,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *StateSize) GetName() string {
@@ -6303,7 +6428,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6315,7 +6440,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6328,7 +6453,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -6409,7 +6534,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6421,7 +6546,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6434,7 +6559,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -6497,7 +6622,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6509,7 +6634,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6522,7 +6647,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Position) GetTopic() string {
@@ -6595,7 +6720,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6732,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6745,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -6655,7 +6780,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6667,7 +6792,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6680,7 +6805,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -6711,7 +6836,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6723,7 +6848,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6736,7 +6861,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -6769,7 +6894,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6781,7 +6906,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6794,7 +6919,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -6815,7 +6940,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6827,7 +6952,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6840,7 +6965,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -6867,7 +6992,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +7004,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +7017,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -6922,7 +7047,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6934,7 +7059,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6947,7 +7072,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -6984,7 +7109,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6996,7 +7121,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7009,7 +7134,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -7051,7 +7176,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7063,7 +7188,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7076,7 +7201,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -7126,7 +7251,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7138,7 +7263,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7151,7 +7276,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -7185,7 +7310,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7197,7 +7322,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7210,7 +7335,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -7229,7 +7354,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7241,7 +7366,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7254,7 +7379,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -7273,7 +7398,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7285,7 +7410,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7298,7 +7423,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -7321,7 +7446,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7333,7 +7458,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7346,7 +7471,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -7386,7 +7511,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7398,7 +7523,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7411,7 +7536,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -7432,7 +7557,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7444,7 +7569,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7457,7 +7582,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -7491,7 +7616,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7503,7 +7628,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7516,7 +7641,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -7544,7 +7669,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7556,7 +7681,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7569,7 +7694,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -7597,7 +7722,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7609,7 +7734,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7622,7 +7747,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -7651,7 +7776,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7663,7 +7788,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7676,7 +7801,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -7713,7 +7838,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7725,7 +7850,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7738,7 +7863,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -7802,7 +7927,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7814,7 +7939,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7827,7 +7952,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -7967,7 +8092,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7979,7 +8104,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7992,7 +8117,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -8087,7 +8212,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8099,7 +8224,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8112,7 +8237,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -8268,7 +8393,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8280,7 +8405,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8293,7 +8418,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -8396,7 +8521,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8408,7 +8533,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8421,7 +8546,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -8440,7 +8565,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8452,7 +8577,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8465,7 +8590,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -8489,7 +8614,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8501,7 +8626,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8514,7 +8639,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -8553,7 +8678,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8565,7 +8690,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8578,7 +8703,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 type RedirectSinkRequest struct {
@@ -8600,7 +8725,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8612,7 +8737,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8625,7 +8750,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -8678,7 +8803,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8690,7 +8815,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8703,7 +8828,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 type DiscardOutputRequest struct {
@@ -8722,7 +8847,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8734,7 +8859,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8747,7 +8872,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -8793,7 +8918,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8805,7 +8930,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8818,7 +8943,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 type ReadOutputRequest struct {
@@ -8835,7 +8960,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8847,7 +8972,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8860,7 +8985,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -8903,7 +9028,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8915,7 +9040,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8928,7 +9053,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -8968,7 +9093,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8980,7 +9105,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8993,7 +9118,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -9035,7 +9160,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9047,7 +9172,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9060,7 +9185,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -9089,7 +9214,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9101,7 +9226,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9114,7 +9239,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -9147,7 +9272,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9159,7 +9284,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9172,7 +9297,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -9198,7 +9323,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9210,7 +9335,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9223,7 +9348,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -9277,7 +9402,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9289,7 +9414,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9302,7 +9427,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -9344,7 +9469,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9356,7 +9481,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9369,7 +9494,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -9399,7 +9524,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9411,7 +9536,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9424,7 +9549,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -9471,7 +9596,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9483,7 +9608,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9496,7 +9621,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -9581,7 +9706,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9593,7 +9718,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9606,7 +9731,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -9625,7 +9750,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9637,7 +9762,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9650,7 +9775,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -9674,7 +9799,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9686,7 +9811,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9699,7 +9824,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -9740,7 +9865,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9752,7 +9877,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9765,7 +9890,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -9783,7 +9908,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9795,7 +9920,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9808,7 +9933,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -9969,14 +10094,17 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06traits\x18\x06 \x01(\v2\x19.holdfast.v1.SourceTraitsR\x06traits\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xce\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x02\n" +
 	"\fSourceTraits\x12\x18\n" +
 	"\abounded\x18\x01 \x01(\bR\abounded\x12\x18\n" +
 	"\auntimed\x18\x02 \x01(\bR\auntimed\x12\x14\n" +
 	"\x05lists\x18\x03 \x01(\bR\x05lists\x12.\n" +
 	"\x13listing_interval_ms\x18\x04 \x01(\x04R\x11listingIntervalMs\x12!\n" +
 	"\fcounts_bytes\x18\x05 \x01(\bR\vcountsBytes\x12!\n" +
-	"\freads_topics\x18\x06 \x01(\bR\vreadsTopics\"\xe0\x02\n" +
+	"\freads_topics\x18\x06 \x01(\bR\vreadsTopics\x12\x18\n" +
+	"\achanges\x18\a \x01(\bR\achanges\x12\x1d\n" +
+	"\n" +
+	"holds_slot\x18\b \x01(\bR\tholdsSlot\"\xe0\x02\n" +
 	"\bSinkSpec\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x12M\n" +
@@ -10157,7 +10285,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fDescribeRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"A\n" +
 	"\x10DescribeResponse\x12-\n" +
-	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\x8f\a\n" +
+	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xdb\a\n" +
 	"\x0eJobDescription\x121\n" +
 	"\asummary\x18\x01 \x01(\v2\x17.holdfast.v1.JobSummaryR\asummary\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12;\n" +
@@ -10179,7 +10307,16 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x05owner\x18( \x01(\tR\x05owner\x12(\n" +
 	"\x05usage\x18) \x03(\v2\x12.holdfast.v1.UsageR\x05usage\x122\n" +
 	"\tprocesses\x18P \x03(\v2\x14.holdfast.v1.ProcessR\tprocesses\x121\n" +
-	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\"\x91\x01\n" +
+	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\x12J\n" +
+	"\x11replication_slots\x18\x96\x01 \x03(\v2\x1c.holdfast.v1.ReplicationSlotR\x10replicationSlots\"\xbc\x01\n" +
+	"\x0fReplicationSlot\x12!\n" +
+	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
+	"\x0eretained_bytes\x18\x03 \x01(\x04R\rretainedBytes\x12\"\n" +
+	"\n" +
+	"safe_bytes\x18\x04 \x01(\x03H\x00R\tsafeBytes\x88\x01\x01\x12\x18\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblemB\r\n" +
+	"\v_safe_bytes\"\x91\x01\n" +
 	"\aReading\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x121\n" +
 	"\x06starts\x18\x02 \x03(\v2\x19.holdfast.v1.ReadingStartR\x06starts\x12\x1e\n" +
@@ -10263,7 +10400,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"totalBytes\x12\x18\n" +
 	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xb6\a\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xf9\a\n" +
 	"\vSubtaskFlow\x121\n" +
 	"\x15records_in_per_second\x18\x01 \x01(\x01R\x12recordsInPerSecond\x122\n" +
 	"\x13bytes_in_per_second\x18\x02 \x01(\x01H\x00R\x10bytesInPerSecond\x88\x01\x01\x128\n" +
@@ -10281,7 +10418,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\fdata_time_ms\x18+ \x01(\x12H\bR\n" +
 	"dataTimeMs\x88\x01\x01\x123\n" +
 	"\x06totals\x18, \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x127\n" +
-	"\tfunctions\x18P \x03(\v2\x19.holdfast.v1.FunctionTimeR\tfunctionsB\x16\n" +
+	"\tfunctions\x18P \x03(\v2\x19.holdfast.v1.FunctionTimeR\tfunctions\x12\x1a\n" +
+	"\bactivity\x18Z \x01(\tR\bactivity\x12\x1a\n" +
+	"\x06lag_ms\x18[ \x01(\x04H\tR\x05lagMs\x88\x01\x01B\x16\n" +
 	"\x14_bytes_in_per_secondB\x19\n" +
 	"\x17_records_out_per_secondB\x17\n" +
 	"\x15_bytes_out_per_secondB\x15\n" +
@@ -10290,7 +10429,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x1c_backpressured_ms_per_secondB\x10\n" +
 	"\x0e_queue_percentB\x0f\n" +
 	"\r_watermark_msB\x0f\n" +
-	"\r_data_time_ms\"4\n" +
+	"\r_data_time_msB\t\n" +
+	"\a_lag_ms\"4\n" +
 	"\x06HotKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
 	"\apercent\x18\x02 \x01(\rR\apercent\"\x8a\x01\n" +
@@ -10776,7 +10916,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 23)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 112)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -10845,84 +10985,85 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*DescribeRequest)(nil),            // 64: holdfast.v1.DescribeRequest
 	(*DescribeResponse)(nil),           // 65: holdfast.v1.DescribeResponse
 	(*JobDescription)(nil),             // 66: holdfast.v1.JobDescription
-	(*Reading)(nil),                    // 67: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 68: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 69: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 70: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 71: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 72: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 73: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 74: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 75: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 76: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 77: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 78: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 79: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 80: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 81: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 82: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 83: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 84: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 85: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 86: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 87: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 88: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 89: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 90: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 91: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 92: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 93: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 94: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 95: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 96: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 97: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 98: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 99: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 100: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 101: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 102: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 103: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 104: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 105: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 106: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 107: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 108: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 109: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 110: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 111: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 112: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 113: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 114: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 115: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 116: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 117: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 118: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 119: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 120: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 121: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 122: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 123: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 124: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 125: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 126: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 127: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 128: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 129: holdfast.v1.BuiltIn.PropertiesEntry
-	nil,                                // 130: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 131: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 132: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 133: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 134: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 135: holdfast.v1.Error
-	(*Usage)(nil),                      // 136: holdfast.v1.Usage
-	(*Process)(nil),                    // 137: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 138: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 139: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 140: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 141: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 142: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 143: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 144: holdfast.v1.ReadLogsResponse
+	(*ReplicationSlot)(nil),            // 67: holdfast.v1.ReplicationSlot
+	(*Reading)(nil),                    // 68: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 69: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 70: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 71: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 72: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 73: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 74: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 75: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 76: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 77: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 78: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 79: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 80: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 81: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 82: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 83: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 84: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 85: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 86: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 87: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 88: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 89: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 90: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 91: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 92: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 93: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 94: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 95: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 96: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 97: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 98: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 99: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 100: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 101: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 102: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 103: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 104: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 105: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 106: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 107: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 108: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 109: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 110: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 111: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 112: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 113: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 114: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 115: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 116: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 117: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 118: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 119: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 120: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 121: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 122: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 123: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 124: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 125: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 126: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 127: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 128: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 129: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 130: holdfast.v1.BuiltIn.PropertiesEntry
+	nil,                                // 131: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 132: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 133: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 134: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 135: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 136: holdfast.v1.Error
+	(*Usage)(nil),                      // 137: holdfast.v1.Usage
+	(*Process)(nil),                    // 138: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 139: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 140: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 141: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 142: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 143: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 144: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 145: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	24,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -10939,7 +11080,7 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	31,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
 	26,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
 	25,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
-	129, // 14: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
+	130, // 14: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
 	1,   // 15: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
 	27,  // 16: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
 	28,  // 17: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
@@ -10952,10 +11093,10 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	36,  // 24: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	5,   // 25: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	6,   // 26: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	130, // 27: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	131, // 27: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
 	40,  // 28: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
 	7,   // 29: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	131, // 30: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	132, // 30: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
 	42,  // 31: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
 	10,  // 32: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
 	8,   // 33: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
@@ -10964,7 +11105,7 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	46,  // 36: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
 	48,  // 37: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
 	47,  // 38: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	132, // 39: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	133, // 39: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
 	23,  // 40: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
 	51,  // 41: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
 	14,  // 42: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
@@ -10982,129 +11123,130 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	63,  // 54: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
 	11,  // 55: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
 	15,  // 56: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	77,  // 57: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	78,  // 57: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
 	66,  // 58: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
 	59,  // 59: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
 	23,  // 60: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	72,  // 61: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	135, // 62: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	77,  // 63: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	78,  // 64: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	71,  // 65: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	70,  // 66: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	69,  // 67: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	73,  // 61: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	136, // 62: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	78,  // 63: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	79,  // 64: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	72,  // 65: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	71,  // 66: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	70,  // 67: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
 	29,  // 68: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
 	34,  // 69: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	136, // 70: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	137, // 71: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	67,  // 72: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	68,  // 73: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	16,  // 74: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	135, // 75: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	135, // 76: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	42,  // 77: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
-	12,  // 78: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	79,  // 79: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	76,  // 80: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	74,  // 81: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	73,  // 82: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	75,  // 83: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	29,  // 84: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	138, // 85: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	135, // 86: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	17,  // 87: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 88: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 89: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	18,  // 90: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	101, // 91: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	135, // 92: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	101, // 93: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	78,  // 94: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	99,  // 95: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	101, // 96: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	98,  // 97: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	100, // 98: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	100, // 99: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	100, // 100: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	19,  // 101: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	20,  // 102: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	103, // 103: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	135, // 104: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	21,  // 105: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	22,  // 106: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	135, // 107: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	79,  // 108: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	104, // 109: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	102, // 110: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	34,  // 111: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	29,  // 112: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	66,  // 113: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	133, // 114: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	134, // 115: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	123, // 116: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	122, // 117: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	124, // 118: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	79,  // 119: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	126, // 120: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	50,  // 121: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	53,  // 122: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	57,  // 123: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	64,  // 124: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	60,  // 125: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	80,  // 126: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	82,  // 127: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	88,  // 128: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	86,  // 129: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	90,  // 130: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	84,  // 131: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	92,  // 132: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	94,  // 133: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	96,  // 134: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	105, // 135: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	139, // 136: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	140, // 137: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	141, // 138: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	107, // 139: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	109, // 140: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	111, // 141: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	113, // 142: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	115, // 143: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	117, // 144: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	119, // 145: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	120, // 146: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	127, // 147: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	52,  // 148: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	55,  // 149: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	58,  // 150: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	65,  // 151: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	61,  // 152: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	81,  // 153: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	83,  // 154: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	89,  // 155: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	87,  // 156: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	91,  // 157: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	85,  // 158: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	93,  // 159: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	95,  // 160: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	97,  // 161: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	106, // 162: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	142, // 163: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	143, // 164: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	144, // 165: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	108, // 166: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	110, // 167: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	112, // 168: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	114, // 169: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	116, // 170: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	118, // 171: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	125, // 172: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	121, // 173: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	128, // 174: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	148, // [148:175] is the sub-list for method output_type
-	121, // [121:148] is the sub-list for method input_type
-	121, // [121:121] is the sub-list for extension type_name
-	121, // [121:121] is the sub-list for extension extendee
-	0,   // [0:121] is the sub-list for field type_name
+	137, // 70: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	138, // 71: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	68,  // 72: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	67,  // 73: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
+	69,  // 74: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	16,  // 75: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	136, // 76: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	136, // 77: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	42,  // 78: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	12,  // 79: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	80,  // 80: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	77,  // 81: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	75,  // 82: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	74,  // 83: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	76,  // 84: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	29,  // 85: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	139, // 86: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	136, // 87: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	17,  // 88: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 89: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 90: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	18,  // 91: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	102, // 92: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	136, // 93: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	102, // 94: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	79,  // 95: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	100, // 96: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	102, // 97: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	99,  // 98: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	101, // 99: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	101, // 100: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	101, // 101: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	19,  // 102: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	20,  // 103: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	104, // 104: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	136, // 105: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	21,  // 106: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	22,  // 107: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	136, // 108: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	80,  // 109: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	105, // 110: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	103, // 111: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	34,  // 112: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	29,  // 113: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	66,  // 114: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	134, // 115: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	135, // 116: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	124, // 117: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	123, // 118: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	125, // 119: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	80,  // 120: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	127, // 121: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	50,  // 122: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	53,  // 123: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	57,  // 124: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	64,  // 125: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	60,  // 126: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	81,  // 127: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	83,  // 128: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	89,  // 129: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	87,  // 130: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	91,  // 131: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	85,  // 132: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	93,  // 133: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	95,  // 134: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	97,  // 135: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	106, // 136: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	140, // 137: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	141, // 138: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	142, // 139: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	108, // 140: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	110, // 141: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	112, // 142: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	114, // 143: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	116, // 144: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	118, // 145: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	120, // 146: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	121, // 147: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	128, // 148: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	52,  // 149: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	55,  // 150: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	58,  // 151: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	65,  // 152: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	61,  // 153: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	82,  // 154: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	84,  // 155: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	90,  // 156: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	88,  // 157: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	92,  // 158: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	86,  // 159: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	94,  // 160: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	96,  // 161: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	98,  // 162: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	107, // 163: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	143, // 164: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	144, // 165: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	145, // 166: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	109, // 167: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	111, // 168: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	113, // 169: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	115, // 170: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	117, // 171: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	119, // 172: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	126, // 173: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	122, // 174: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	129, // 175: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	149, // [149:176] is the sub-list for method output_type
+	122, // [122:149] is the sub-list for method input_type
+	122, // [122:122] is the sub-list for extension type_name
+	122, // [122:122] is the sub-list for extension extendee
+	0,   // [0:122] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -11123,11 +11265,12 @@ func file_holdfast_v1_job_proto_init() {
 	}
 	file_holdfast_v1_job_proto_msgTypes[36].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[39].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[51].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[56].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[81].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[91].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[100].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[44].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[52].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[57].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[82].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[92].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[101].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -11139,7 +11282,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      23,
-			NumMessages:   112,
+			NumMessages:   113,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1792,8 +1792,11 @@ type SourceProgress struct {
 	Metrics   []*Metric       `protobuf:"bytes,81,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	// Set if some user metrics were omitted because they exceed the limits.
 	MetricsTruncated bool `protobuf:"varint,82,opt,name=metrics_truncated,json=metricsTruncated,proto3" json:"metrics_truncated,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// As in SubtaskFlow. Both are optional, and for display only.
+	Activity      string  `protobuf:"bytes,90,opt,name=activity,proto3" json:"activity,omitempty"`
+	LagMs         *uint64 `protobuf:"varint,91,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SourceProgress) Reset() {
@@ -1894,6 +1897,20 @@ func (x *SourceProgress) GetMetricsTruncated() bool {
 		return x.MetricsTruncated
 	}
 	return false
+}
+
+func (x *SourceProgress) GetActivity() string {
+	if x != nil {
+		return x.Activity
+	}
+	return ""
+}
+
+func (x *SourceProgress) GetLagMs() uint64 {
+	if x != nil && x.LagMs != nil {
+		return *x.LagMs
+	}
+	return 0
 }
 
 // TaskTimes says how an attempt has spent its time. The three values add up to the time since it began.
@@ -5508,7 +5525,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12!\n" +
-	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\"\xa5\x03\n" +
+	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\"\xe8\x03\n" +
 	"\x0eSourceProgress\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x04R\aattempt\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x15\n" +
@@ -5519,8 +5536,11 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x127\n" +
 	"\tfunctions\x18P \x03(\v2\x19.holdfast.v1.FunctionTimeR\tfunctions\x12-\n" +
 	"\ametrics\x18Q \x03(\v2\x13.holdfast.v1.MetricR\ametrics\x12+\n" +
-	"\x11metrics_truncated\x18R \x01(\bR\x10metricsTruncatedB\x06\n" +
-	"\x04_lag\"h\n" +
+	"\x11metrics_truncated\x18R \x01(\bR\x10metricsTruncated\x12\x1a\n" +
+	"\bactivity\x18Z \x01(\tR\bactivity\x12\x1a\n" +
+	"\x06lag_ms\x18[ \x01(\x04H\x01R\x05lagMs\x88\x01\x01B\x06\n" +
+	"\x04_lagB\t\n" +
+	"\a_lag_ms\"h\n" +
 	"\tTaskTimes\x12\x17\n" +
 	"\abusy_ms\x18\x01 \x01(\x04R\x06busyMs\x12\x17\n" +
 	"\aidle_ms\x18\x02 \x01(\x04R\x06idleMs\x12)\n" +

@@ -130,3 +130,21 @@ tests:
         exp_alerts:
           - exp_labels: {job_name: clicks}
             exp_annotations: {summary: Job clicks does not run. `holdfast describe clicks` says why.}
+
+  # The slot of clicks retains 9 GiB, and may retain 1 GiB more. That of payments is small, and has no limit.
+  - interval: 15s
+    input_series:
+      - {series: 'holdfast_stateserver_source_slot_retained_bytes{job="holdfast",instance="n1",job_name="clicks",operator="source"}', values: '9663676416x40'}
+      - {series: 'holdfast_stateserver_source_slot_safe_bytes{job="holdfast",instance="n1",job_name="clicks",operator="source"}', values: '1073741824x40'}
+      - {series: 'holdfast_stateserver_source_slot_retained_bytes{job="holdfast",instance="n1",job_name="payments",operator="source"}', values: '4096x40'}
+    alert_rule_test:
+      - alertname: HoldfastSlotRetainsLog
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job_name: clicks, operator: source}
+            exp_annotations: {summary: 'The database keeps 9GiB of log for source of job clicks. Let the job run, or purge it.'}
+      - alertname: HoldfastSlotNearlyLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job_name: clicks, operator: source}
+            exp_annotations: {summary: The slot of source of job clicks has reached 90% of max_slot_wal_keep_size.}

@@ -574,20 +574,24 @@ class SourceSpec(_message.Message):
     def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., topic_pattern: _Optional[str] = ..., discovery_interval_ms: _Optional[int] = ..., traits: _Optional[_Union[SourceTraits, _Mapping]] = ...) -> None: ...
 
 class SourceTraits(_message.Message):
-    __slots__ = ("bounded", "untimed", "lists", "listing_interval_ms", "counts_bytes", "reads_topics")
+    __slots__ = ("bounded", "untimed", "lists", "listing_interval_ms", "counts_bytes", "reads_topics", "changes", "holds_slot")
     BOUNDED_FIELD_NUMBER: _ClassVar[int]
     UNTIMED_FIELD_NUMBER: _ClassVar[int]
     LISTS_FIELD_NUMBER: _ClassVar[int]
     LISTING_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
     COUNTS_BYTES_FIELD_NUMBER: _ClassVar[int]
     READS_TOPICS_FIELD_NUMBER: _ClassVar[int]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_SLOT_FIELD_NUMBER: _ClassVar[int]
     bounded: bool
     untimed: bool
     lists: bool
     listing_interval_ms: int
     counts_bytes: bool
     reads_topics: bool
-    def __init__(self, bounded: _Optional[bool] = ..., untimed: _Optional[bool] = ..., lists: _Optional[bool] = ..., listing_interval_ms: _Optional[int] = ..., counts_bytes: _Optional[bool] = ..., reads_topics: _Optional[bool] = ...) -> None: ...
+    changes: bool
+    holds_slot: bool
+    def __init__(self, bounded: _Optional[bool] = ..., untimed: _Optional[bool] = ..., lists: _Optional[bool] = ..., listing_interval_ms: _Optional[int] = ..., counts_bytes: _Optional[bool] = ..., reads_topics: _Optional[bool] = ..., changes: _Optional[bool] = ..., holds_slot: _Optional[bool] = ...) -> None: ...
 
 class SinkSpec(_message.Message):
     __slots__ = ("connector", "topics", "delivery_guarantee", "properties", "managed", "traits")
@@ -942,7 +946,7 @@ class DescribeResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[JobDescription, _Mapping]] = ...) -> None: ...
 
 class JobDescription(_message.Message):
-    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "key_types", "owner", "usage", "processes", "readings")
+    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "key_types", "owner", "usage", "processes", "readings", "replication_slots")
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -961,6 +965,7 @@ class JobDescription(_message.Message):
     USAGE_FIELD_NUMBER: _ClassVar[int]
     PROCESSES_FIELD_NUMBER: _ClassVar[int]
     READINGS_FIELD_NUMBER: _ClassVar[int]
+    REPLICATION_SLOTS_FIELD_NUMBER: _ClassVar[int]
     summary: JobSummary
     spec: JobSpec
     subtasks: _containers.RepeatedCompositeFieldContainer[SubtaskDescription]
@@ -979,7 +984,22 @@ class JobDescription(_message.Message):
     usage: _containers.RepeatedCompositeFieldContainer[_quota_pb2.Usage]
     processes: _containers.RepeatedCompositeFieldContainer[_probe_pb2.Process]
     readings: _containers.RepeatedCompositeFieldContainer[Reading]
-    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ..., processes: _Optional[_Iterable[_Union[_probe_pb2.Process, _Mapping]]] = ..., readings: _Optional[_Iterable[_Union[Reading, _Mapping]]] = ...) -> None: ...
+    replication_slots: _containers.RepeatedCompositeFieldContainer[ReplicationSlot]
+    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ..., processes: _Optional[_Iterable[_Union[_probe_pb2.Process, _Mapping]]] = ..., readings: _Optional[_Iterable[_Union[Reading, _Mapping]]] = ..., replication_slots: _Optional[_Iterable[_Union[ReplicationSlot, _Mapping]]] = ...) -> None: ...
+
+class ReplicationSlot(_message.Message):
+    __slots__ = ("operator_uid", "name", "retained_bytes", "safe_bytes", "problem")
+    OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    RETAINED_BYTES_FIELD_NUMBER: _ClassVar[int]
+    SAFE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    operator_uid: str
+    name: str
+    retained_bytes: int
+    safe_bytes: int
+    problem: str
+    def __init__(self, operator_uid: _Optional[str] = ..., name: _Optional[str] = ..., retained_bytes: _Optional[int] = ..., safe_bytes: _Optional[int] = ..., problem: _Optional[str] = ...) -> None: ...
 
 class Reading(_message.Message):
     __slots__ = ("id", "starts", "generation", "checkpoint_id")
@@ -1140,7 +1160,7 @@ class StateTransfer(_message.Message):
     def __init__(self, upload_checkpoint_id: _Optional[int] = ..., bytes: _Optional[int] = ..., total_bytes: _Optional[int] = ..., entries: _Optional[int] = ..., elapsed_ms: _Optional[int] = ...) -> None: ...
 
 class SubtaskFlow(_message.Message):
-    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals", "functions")
+    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals", "functions", "activity", "lag_ms")
     RECORDS_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     BYTES_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     RECORDS_OUT_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -1156,6 +1176,8 @@ class SubtaskFlow(_message.Message):
     DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
     FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
+    ACTIVITY_FIELD_NUMBER: _ClassVar[int]
+    LAG_MS_FIELD_NUMBER: _ClassVar[int]
     records_in_per_second: float
     bytes_in_per_second: float
     records_out_per_second: float
@@ -1171,7 +1193,9 @@ class SubtaskFlow(_message.Message):
     data_time_ms: int
     totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
     functions: _containers.RepeatedCompositeFieldContainer[_probe_pb2.FunctionTime]
-    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ...) -> None: ...
+    activity: str
+    lag_ms: int
+    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., activity: _Optional[str] = ..., lag_ms: _Optional[int] = ...) -> None: ...
 
 class HotKey(_message.Message):
     __slots__ = ("key", "percent")

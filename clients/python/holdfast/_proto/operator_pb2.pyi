@@ -290,7 +290,7 @@ class RecordPlace(_message.Message):
     def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., operator_uid: _Optional[str] = ...) -> None: ...
 
 class SourceProgress(_message.Message):
-    __slots__ = ("attempt", "records", "lag", "failed_records", "times", "late_records", "totals", "functions", "metrics", "metrics_truncated")
+    __slots__ = ("attempt", "records", "lag", "failed_records", "times", "late_records", "totals", "functions", "metrics", "metrics_truncated", "activity", "lag_ms")
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     RECORDS_FIELD_NUMBER: _ClassVar[int]
     LAG_FIELD_NUMBER: _ClassVar[int]
@@ -301,6 +301,8 @@ class SourceProgress(_message.Message):
     FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
     METRICS_FIELD_NUMBER: _ClassVar[int]
     METRICS_TRUNCATED_FIELD_NUMBER: _ClassVar[int]
+    ACTIVITY_FIELD_NUMBER: _ClassVar[int]
+    LAG_MS_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     records: int
     lag: int
@@ -311,7 +313,9 @@ class SourceProgress(_message.Message):
     functions: _containers.RepeatedCompositeFieldContainer[_probe_pb2.FunctionTime]
     metrics: _containers.RepeatedCompositeFieldContainer[_probe_pb2.Metric]
     metrics_truncated: bool
-    def __init__(self, attempt: _Optional[int] = ..., records: _Optional[int] = ..., lag: _Optional[int] = ..., failed_records: _Optional[int] = ..., times: _Optional[_Union[TaskTimes, _Mapping]] = ..., late_records: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., metrics: _Optional[_Iterable[_Union[_probe_pb2.Metric, _Mapping]]] = ..., metrics_truncated: _Optional[bool] = ...) -> None: ...
+    activity: str
+    lag_ms: int
+    def __init__(self, attempt: _Optional[int] = ..., records: _Optional[int] = ..., lag: _Optional[int] = ..., failed_records: _Optional[int] = ..., times: _Optional[_Union[TaskTimes, _Mapping]] = ..., late_records: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., metrics: _Optional[_Iterable[_Union[_probe_pb2.Metric, _Mapping]]] = ..., metrics_truncated: _Optional[bool] = ..., activity: _Optional[str] = ..., lag_ms: _Optional[int] = ...) -> None: ...
 
 class TaskTimes(_message.Message):
     __slots__ = ("busy_ms", "idle_ms", "backpressured_ms")

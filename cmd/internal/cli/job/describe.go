@@ -81,6 +81,9 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	if v.Progress != "" {
 		a.WriteField(w, "progress", "%s", v.Progress)
 	}
+	for _, s := range v.Sources {
+		a.WriteField(w, "source", "%s: %s", s.OperatorUID, s.Text())
+	}
 	a.writeSinkProblem(w, v.Sinks)
 	a.writeDropped(w, v)
 	a.writeNearLimits(w, v)

@@ -92,6 +92,8 @@ type descriptionView struct {
 	StandbySlots         uint32          `json:"standby_slots"`
 	// Progress says how much of the input files a bounded job has read.
 	Progress string `json:"progress,omitempty"`
+	// Sources describes the sources that follow a database.
+	Sources []jobview.Source `json:"sources,omitempty"`
 	// WaitsFor says what the job needs from its programs before it can run.
 	WaitsFor string `json:"waits_for,omitempty"`
 	// Sinks lists the exactly-once sinks.
@@ -127,8 +129,8 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 		Job: view.JobOf(d.GetSummary()), Reason: view.ErrorOf(d.GetReason()),
 		CheckpointIntervalMs: d.GetSpec().GetCheckpoint().GetIntervalMs(),
 		CheckpointCounts:     view.CountsOf(d.GetCheckpointCounts()), StandbySlots: d.GetStandbySlots(), WaitsFor: d.GetWaitsFor(),
-		Progress: readprogress.Of(d),
-		Owner:    d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
+		Progress: readprogress.Of(d), Sources: jobview.Sources(d),
+		Owner: d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
 	}
 	if v.CheckpointIntervalMs > 0 {
 		v.CheckpointMode = strings.TrimPrefix(d.GetSpec().GetCheckpoint().GetMode().String(), "CHECKPOINT_MODE_")

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // generationView describes one version of the program that runs under a job's name.
@@ -103,6 +104,9 @@ version has emitted since then appears again.`,
 			if err = checkRollback(ctx, c, request); err != nil {
 				return err
 			}
+			if err = a.announceGaps(ctx, c, request); err != nil {
+				return err
+			}
 			answer, err = jobs.Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.RollbackResponse, error) {
 				return s.Rollback(ctx, request)
 			})
@@ -117,6 +121,18 @@ version has emitted since then appears again.`,
 		})
 	})
 	return cmd
+}
+
+// announceGaps warns before a rollback to older state, whose changes a replication slot no longer has.
+func (a *Commands) announceGaps(ctx context.Context, c *connect.Cluster, r *holdfastv1.RollbackRequest) error {
+	if !r.GetFromTakeOver() {
+		return nil
+	}
+	now, err := jobs.Describe(ctx, c, r.GetJob())
+	for _, warning := range jobview.GapsOfOlderState(now.GetSpec()) {
+		fmt.Fprintln(a.Stderr, "warning: "+warning)
+	}
+	return err
 }
 
 // checkRollback refuses a rollback if the earlier version needs states that the current version has dropped, because those states

@@ -1,0 +1,35 @@
+package jobspec
+
+import (
+	"fmt"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+)
+
+// checkChanges refuses a job in which changes of rows would be counted as records, or would lose their order. A function with keyed
+// state can apply changes, so its results no longer count as changes. Nor do the results of a join whose table they are.
+func checkChanges(s *holdfastv1.JobSpec) *holdfastv1.Error {
+	origins := map[string]string{} // for each operator whose output has changes, their source
+	for _, o := range s.Operators {
+		if traits.OfSource(o.Source).GetChanges() {
+			origins[o.Uid] = o.Uid
+		}
+		for _, in := range o.Inputs {
+			origin, field := origins[in.OperatorUid], fmt.Sprintf("operators[%q].inputs", o.Uid)
+			switch kind := o.Definition.GetKind(); {
+			case origin == "":
+			case in.Partitioning == holdfastv1.Partitioning_PARTITIONING_REBALANCE && o.Parallelism > 1:
+				return invalid(field, fmt.Sprintf("the changes of source %q would be dealt out to the subtasks of operator %q, so that an older change of a row could "+
+					"overwrite a newer one; key the changes by the row's key, or give that operator the parallelism of its input", origin, o.Uid))
+			case kind == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW || kind == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN ||
+				kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
+				return invalid(field, fmt.Sprintf("operator %q is %s, which would count the updates and deletes of source %q as new records; let the source emit "+
+					"only inserts (the property emit=inserts), or apply the changes in a function with keyed state", o.Uid, kindNames[kind], origin))
+			case !in.Table && (len(o.States) == 0 || kind != holdfastv1.OperatorKind_OPERATOR_KIND_UNSPECIFIED):
+				origins[o.Uid] = origin
+			}
+		}
+	}
+	return nil
+}

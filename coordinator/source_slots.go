@@ -1,0 +1,54 @@
+package coordinator
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// A source's replication slot is named after the job's name and the source's uid, so all versions and runs of a job share it. The slot
+// is dropped with the last state that the cluster keeps of them. Savepoints do not keep a slot: nobody would watch it, and it could fill
+// the database's disk. Only specifications from cluster version 11 on have the trait.
+
+// SlotHolder is a job whose sources have replication slots.
+type SlotHolder struct {
+	JobID, JobName string
+	// Sources lists the operators whose slots the job answers for.
+	Sources []*holdfastv1.Operator
+	// Released is set if no job needs those slots any more. The node that drops them reports that with FilesDeleted, also if there are none.
+	Released bool
+}
+
+func holdsSlot(o *holdfastv1.Operator) bool { return o.GetSource().GetTraits().GetHoldsSlot() }
+
+// holdsSlots reports whether a job has replication slots that have not been released.
+func holdsSlots(j jobState) bool {
+	return !j.SlotsReleased && slices.ContainsFunc(j.Spec.Operators, holdsSlot)
+}
+
+// SlotHolders lists the jobs with replication slots, oldest first. A slot that a job may still need is listed only under such jobs.
+func (view *View) SlotHolders() (out []SlotHolder) {
+	type slot struct{ job, uid string }
+	needed := map[slot]bool{}
+	for _, j := range view.jobs {
+		if !holdsSlots(j) {
+			continue
+		}
+		h := SlotHolder{JobID: j.JobId, JobName: j.Spec.Name, Released: Ended(j.Status) && !view.stateNeeded(j)}
+		for _, o := range j.Spec.Operators {
+			if holdsSlot(o) {
+				h.Sources = append(h.Sources, proto.CloneOf(o))
+				needed[slot{h.JobName, o.Uid}] = needed[slot{h.JobName, o.Uid}] || !h.Released
+			}
+		}
+		out = append(out, h)
+	}
+	for i, h := range out {
+		if h.Released {
+			out[i].Sources = slices.DeleteFunc(h.Sources, func(o *holdfastv1.Operator) bool { return needed[slot{h.JobName, o.Uid}] })
+		}
+	}
+	return out
+}

@@ -1,0 +1,162 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+)
+
+// table is what the catalog says about a table at one moment.
+type table struct {
+	OID uint32
+	// Name is qualified and quoted.
+	Name string
+	// Kind is pg_class.relkind.
+	Kind    string
+	Columns []column
+	// Key holds the names of the primary key's columns.
+	Key                                   []string
+	Deferrable, Inherited, Policed, Owned bool
+	// Parts holds the table itself, and then its partitions at all levels.
+	Parts []part
+}
+
+type column struct {
+	Name   string
+	Number int
+	Type   uint32
+	// Version changes whenever the column is altered.
+	Version string
+	// Cast is the name of the column's type without a length. Collation is a COLLATE clause, or empty.
+	Cast, Collation              string
+	Generated, NotNull, Readable bool
+	// Filled is set if rows that existed when the column was added have a default value in it.
+	Filled bool
+}
+
+// A part is a table or one of its partitions.
+type part struct {
+	OID  uint32
+	Name string
+	// File changes when the part is truncated or rewritten. It is 0 for a part that only has partitions.
+	File uint32
+	// Link changes when a partition is attached again.
+	Link string
+	// Announced is set if no row can have entered the part unseen: it was created as a partition, or it is empty.
+	Announced bool
+	// Identity is pg_class.relreplident, except that the index of the primary key counts as the default, d.
+	Identity string
+	Logged   bool
+	Rows     float64
+}
+
+// tableQuery describes a table. A partition was created as one if some column's entry dates from the command that made the system
+// columns, because ATTACH PARTITION updates the entries of all other columns.
+const tableQuery = `WITH RECURSIVE root AS (SELECT coalesce(to_regclass($1), to_regclass($2), to_regclass($3))::oid AS oid),
+tree (oid, depth, link, born) AS (
+	SELECT oid, 0, '', true FROM root
+	UNION ALL
+	SELECT inhrelid, depth + 1, i.xmin::text, born AND EXISTS (
+		SELECT FROM pg_attribute a JOIN pg_attribute s ON s.attrelid = a.attrelid AND s.attnum = -1
+		WHERE a.attrelid = inhrelid AND a.attnum > 0 AND NOT a.attisdropped AND a.xmin = s.xmin AND a.cmin = s.cmin)
+	FROM tree JOIN pg_inherits i ON inhparent = tree.oid WHERE to_json(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true')
+SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relkind AS kind,
+	row_security_active(c.oid) AS policed, pg_has_role(c.relowner, 'USAGE') AS owned, NOT k.indimmediate AS deferrable,
+	c.relkind = 'r' AND EXISTS (SELECT FROM tree WHERE depth > 0) AS inherited,
+	ARRAY(SELECT attname FROM unnest((k.indkey::int2[])[0:k.indnkeyatts - 1]) WITH ORDINALITY u (number, place)
+		JOIN pg_attribute ON attrelid = c.oid AND attnum = number ORDER BY place) AS key,
+	ARRAY(SELECT json_build_object('name', attname, 'number', attnum, 'type', atttypid::int8, 'version', a.xmin::text,
+			'cast', format_type(atttypid, -1), 'collation', ' COLLATE ' || nullif(attcollation, 0)::regcollation,
+			'generated', attgenerated <> '', 'notnull', attnotnull, 'readable', has_column_privilege(c.oid, attnum, 'SELECT'),
+			'filled', attname IN (SELECT attname FROM tree JOIN pg_attribute ON attrelid = tree.oid WHERE atthasmissing))
+		FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum) AS columns,
+	ARRAY(SELECT json_build_object('oid', p.oid::int8, 'name', format('%s.%I', p.relnamespace::regnamespace, p.relname),
+			'file', p.relfilenode::int8, 'link', link, 'announced', CASE WHEN born THEN true ELSE pg_relation_size(p.oid) = 0 END,
+			'identity', CASE WHEN EXISTS (SELECT FROM pg_index WHERE indrelid = p.oid AND indisreplident AND indisprimary) THEN 'd' ELSE p.relreplident END,
+			'logged', p.relpersistence = 'p' AND p.relkind IN ('r', 'p'), 'rows', CASE p.relkind WHEN 'r' THEN greatest(p.reltuples, 0) END)
+		FROM tree JOIN pg_class p ON p.oid = tree.oid ORDER BY depth, p.oid) AS parts
+FROM root JOIN pg_class c ON c.oid = root.oid JOIN pg_namespace n ON n.oid = c.relnamespace
+LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary`
+
+// describe reads a table from the catalog, and checks that the source can read the table.
+func (c *config) describe(ctx context.Context, db *session, name string) (*table, error) {
+	var t table
+	err := db.get(ctx, &t, tableQuery, postgres.TableNames(name)...)
+	switch {
+	case errors.Is(err, errNoRow):
+		return nil, needsUser("%s has no table %q; create it, or correct the name", c.database.Place(), name)
+	case hasCode(err, noPrivilege):
+		return nil, needsUser("the user may not use the schema of the table %q; have its owner run: GRANT USAGE ON SCHEMA %s TO %s;",
+			name, quote(strings.Trim(strings.Split(name, ".")[0], `"`)), c.user())
+	case err != nil:
+		return nil, err
+	}
+	if err := c.checkTable(&t); err != nil {
+		return nil, err
+	}
+	return &t, c.checkColumns(&t)
+}
+
+// describeAll describes the source's tables, in the order of their names.
+func (c *config) describeAll(ctx context.Context, db *session) (all []*table, _ error) {
+	for _, name := range c.spec.Topics {
+		t, err := c.describe(ctx, db, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range all {
+			if t.part(other.OID) != nil || other.part(t.OID) != nil {
+				return nil, needsUser("the source would read the rows of %s twice, also as %s; name only one of them", t.Name, other.Name)
+			}
+		}
+		all = append(all, t)
+	}
+	return all, nil
+}
+
+func (c *config) user() string { return quote(c.database.User()) }
+
+func (t *table) partitioned() bool { return t.Kind == "p" }
+
+func (t *table) part(oid uint32) *part {
+	if i := slices.IndexFunc(t.Parts, func(p part) bool { return p.OID == oid }); i >= 0 {
+		return &t.Parts[i]
+	}
+	return nil
+}
+
+func (t *table) column(name string) *column {
+	if i := slices.IndexFunc(t.Columns, func(c column) bool { return c.Name == name }); i >= 0 {
+		return &t.Columns[i]
+	}
+	return nil
+}
+
+// logsOldRows reports whether updates and deletes come with all former values.
+func (t *table) logsOldRows() bool {
+	return !slices.ContainsFunc(t.Parts, func(p part) bool { return p.Identity != "f" })
+}
+
+// keyList returns the quoted columns of the primary key.
+func (t *table) keyList() string {
+	names := make([]string, len(t.Key))
+	for i, name := range t.Key {
+		names[i] = quote(name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// keyOf returns the expressions that convert the texts of a key into values which compare as those in the table do. `format` gives
+// the text of one column from a number, which is `first` for the first column.
+func (t *table) keyOf(format string, first int) string {
+	values := make([]string, len(t.Key))
+	for i, name := range t.Key {
+		c := t.column(name)
+		values[i] = "(" + fmt.Sprintf(format, first+i) + ")::text::" + c.Cast + c.Collation
+	}
+	return strings.Join(values, ", ")
+}

@@ -1,0 +1,179 @@
+package pgsource
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+)
+
+const (
+	// chunkBytes is the size at which chunks stop growing. firstChunkRows is the size of a table's first chunk.
+	chunkBytes, firstChunkRows = 4 << 20, 64
+	// chunkPause is the time between two tries to get a snapshot that counts.
+	chunkPause = 20 * time.Millisecond
+)
+
+// A chunk holds consecutive rows of a table, until they are emitted.
+type chunk struct {
+	table    *followed
+	snapshot *snapshot
+	// `whole` is set if the table has no further rows.
+	whole bool
+	// `records` refer to `text`. Each row has the texts of its key in `keys`, each followed by a zero byte, up to its entry in keyEnds.
+	records    []record
+	text, keys []byte
+	keyEnds    []int
+	next       int
+}
+
+// nextLimit returns how many rows to ask for, after `rows` rows had the given size.
+func nextLimit(rows, size, limit, most int) int {
+	return max(min(4*limit, most, rows*chunkBytes/max(size, 1)), 1)
+}
+
+// unreadTable returns the first table whose reading is not complete, or nil.
+func (r *reader) unreadTable() *followed {
+	if i := slices.IndexFunc(r.tables, func(t *followed) bool { return t.Reading != nil }); i >= 0 {
+		return r.tables[i]
+	}
+	return nil
+}
+
+// `awaited` returns the position that the slot must reach before the table's next chunk. Once the slot has reached that position,
+// `awaited` closes the last chunk, and returns 0.
+func (r *reader) awaited(t *followed) lsn {
+	progress, until := t.Reading, t.Since
+	if progress.Snapshot != nil {
+		until = max(until, progress.Snapshot.End)
+	}
+	if !r.bounded() && (r.state.At.Next < until || r.decoder.expects) {
+		return max(until, 1)
+	}
+	progress.Done, progress.Snapshot = progress.Last, nil
+	if progress.Whole {
+		t.Reading = nil
+		r.options.Logger.Info("the table has been read", "table", t.Name, "rows", progress.Rows)
+	}
+	return 0
+}
+
+// readChunk reads the next rows of a table into r.chunk, unless it gets no snapshot that counts.
+func (r *reader) readChunk(ctx context.Context, t *followed) error {
+	seen, err := r.db.begin(ctx)
+	if err != nil {
+		return err
+	}
+	if !r.counts(seen) {
+		r.nextChunk = time.Now().Add(chunkPause)
+		return r.db.commit(ctx)
+	}
+	// The catalog is read with the same snapshot, or the rows could lack a column whose changes were dropped.
+	now, err := r.describe(ctx, r.db, t.given)
+	if err == nil {
+		err = r.update(ctx, t, now)
+	}
+	if err != nil {
+		return err
+	}
+	c := &r.chunk
+	*c = chunk{snapshot: seen, records: c.records[:0], text: c.text[:0], keys: c.keys[:0], keyEnds: c.keyEnds[:0]}
+	if err := r.readRows(ctx, t); err != nil {
+		return err
+	}
+	if err := r.db.finish(ctx, t); err != nil {
+		return err
+	}
+	if c.whole { // a bounded source has no later look at the catalog
+		err = r.checkCatalog(ctx)
+	}
+	if err == nil && !r.bounded() {
+		err = r.db.makeDurable(ctx, seen)
+	}
+	if err == nil {
+		c.table = t
+	}
+	return err
+}
+
+// `counts` reports whether a snapshot sees every transaction that the source has passed. The slot can deliver a transaction before
+// that transaction is visible (P3).
+func (r *reader) counts(seen *snapshot) bool {
+	r.passed = slices.DeleteFunc(r.passed, seen.sees)
+	switch {
+	case r.horizon != nil && seen.Min.precedes(*r.horizon):
+		r.waits = olderTransaction(seen.Min)
+	case len(r.passed) > 0:
+		r.waits = fmt.Sprintf("the committed transaction %d is not visible yet, probably because it waits for a synchronous standby", r.passed[0])
+	default:
+		r.waits, r.horizon = "", nil
+	}
+	return r.waits == ""
+}
+
+func olderTransaction(x xid) string {
+	return fmt.Sprintf("the transaction %d was open when the source started, and must end first; see pg_stat_activity.backend_xid and pg_prepared_xacts", x)
+}
+
+// readRows runs the query of a chunk.
+func (r *reader) readRows(ctx context.Context, t *followed) error {
+	c, l, limit := &r.chunk, t.current, min(t.chunkRows, r.ChunkRows)
+	row := make(tuple, len(l.columns))
+	names := make([]string, len(l.columns))
+	for i, name := range l.columns {
+		row[i], names[i] = &pglogrepl.TupleDataColumn{}, quote(name)
+	}
+	after := "true"
+	if t.Reading.Last != nil {
+		after = fmt.Sprintf("(%s) > (%s)", t.keyList(), t.keyOf("$%d", 1))
+	}
+	sql := fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", strings.Join(names, ", "), t.Name, after, t.keyList(), limit)
+	returned, now := 0, time.Now().UnixMicro()
+	err := r.db.each(ctx, sql, t.Reading.Last, func(values [][]byte) {
+		if returned++; len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
+			return
+		}
+		for i, v := range values {
+			row[i].DataType, row[i].Data = pglogrepl.TupleDataTypeText, v
+			if v == nil {
+				row[i].DataType = pglogrepl.TupleDataTypeNull
+			}
+		}
+		rec := l.record(c.text, opRead, row, nil, row, now)
+		c.text, rec.text = rec.text, nil
+		for _, f := range l.key {
+			c.keys = append(append(c.keys, values[f.index]...), 0)
+		}
+		c.records, c.keyEnds = append(c.records, rec), append(c.keyEnds, len(c.keys))
+	})
+	c.whole = returned < limit && returned == len(c.records)
+	t.chunkRows = nextLimit(len(c.records), len(c.text), limit, r.ChunkRows)
+	return err
+}
+
+// emitChunk moves rows of the chunk into the batch, and advances the table's reading past them.
+func (r *reader) emitChunk(b *source.Batch, limit int) {
+	c, progress := &r.chunk, r.chunk.table.Reading
+	for ; c.next < len(c.records) && b.Len() < limit && b.Bytes() < batchBytes; c.next++ {
+		rec := c.records[c.next]
+		rec.text = c.text
+		r.emit(b, rec)
+		progress.Rows++
+	}
+	if c.next > 0 {
+		start := 0
+		if c.next > 1 {
+			start = c.keyEnds[c.next-2]
+		}
+		progress.Last = strings.Split(string(c.keys[start:c.keyEnds[c.next-1]-1]), "\x00")
+	}
+	progress.Snapshot, r.state.Seen = c.snapshot, max(r.state.Seen, c.snapshot.End)
+	if c.next == len(c.records) {
+		progress.Whole, c.table = c.whole, nil
+	}
+}

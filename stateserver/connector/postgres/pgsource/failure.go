@@ -1,0 +1,127 @@
+package pgsource
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// The kinds of gaps: those of the slot (P4), and those of a table (P8).
+const (
+	gapSlotMissing     source.Gap = "slot_missing"
+	gapSlotInvalidated source.Gap = "slot_invalidated"
+	gapSlotAhead       source.Gap = "slot_ahead"
+	gapOtherSlot       source.Gap = "other_slot"
+	gapOtherHistory    source.Gap = "other_history"
+
+	gapPublication       source.Gap = "publication_changed"
+	gapTruncated         source.Gap = "table_truncated"
+	gapReplaced          source.Gap = "table_replaced"
+	gapRewritten         source.Gap = "table_rewritten"
+	gapKey               source.Gap = "key_changed"
+	gapColumn            source.Gap = "column_filled"
+	gapPartitionAttached source.Gap = "partition_attached"
+	gapPartitionRemoved  source.Gap = "partition_removed"
+	gapPartitionRewrite  source.Gap = "partition_truncated"
+	gapNotInserted       source.Gap = "row_changed"
+)
+
+// A gap is a reason why the job would miss changes.
+type gap struct {
+	kind source.Gap
+	what string
+}
+
+func gapOf(kind source.Gap, format string, args ...any) *gap {
+	return &gap{kind, fmt.Sprintf(format, args...)}
+}
+
+// gapError suspends the job until the user accepts the gap.
+type gapError struct {
+	text string
+	at   *source.OffsetOutOfRangeError
+}
+
+func (e *gapError) Error() string { return e.text }
+func (e *gapError) Unwrap() error { return e.at }
+
+// suspend returns the error that suspends the job because of a gap, and names the user's choices.
+func (r *reader) suspend(g *gap) error {
+	const stay = "; rows that were deleted in the gap stay downstream"
+	var effect string
+	switch {
+	case g.kind == gapNotInserted:
+		effect = "skips the updates and deletes up to now"
+	case g.kind == gapTruncated:
+		effect = "continues, and the removed rows stay downstream; the property on-truncate=ignore always does so"
+	case r.readsAgain():
+		effect = "reads the current rows again (with the property after-gap=continue, it does not)" + stay
+	default:
+		effect = "continues without the missed changes (with the property after-gap=read-again, it reads the current rows again)" + stay
+	}
+	text := fmt.Sprintf("%s (%s). `holdfast resume %s --accept-gap` %s. `holdfast run --fresh` starts from scratch", g.what, g.kind, r.spec.Owner.JobName, effect)
+	return &gapError{text, &source.OffsetOutOfRangeError{Topic: splitTopic, Offset: r.state.Offset, First: r.state.Offset, Gap: g.kind}}
+}
+
+// needsUser returns an error that only a person can resolve. It refuses a new job, and suspends a running job.
+func needsUser(format string, args ...any) error {
+	return &source.UnreadableError{Reason: fmt.Sprintf(format, args...)}
+}
+
+// stopsJob reports whether an error comes from `suspend` or needsUser.
+func stopsJob(err error) bool {
+	return errors.As(err, new(*gapError)) || errors.As(err, new(*source.UnreadableError))
+}
+
+// Error codes of PostgreSQL.
+const (
+	noPrivilege     = "42501"
+	duplicateObject = "42710"
+	uniqueViolation = "23505"
+	limitExceeded   = "53400"
+)
+
+func hasCode(err error, prefixes ...string) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(e.Code, p) })
+}
+
+// mayLast reports whether the same request would probably fail again, although the database is available.
+func mayLast(err error) bool {
+	if errors.As(err, new(*pgproto3.ExceededMaxBodyLenErr)) {
+		return true
+	}
+	return errors.As(err, new(*pgconn.PgError)) && !hasCode(err, "08", "25", "28", "3D", "40", "53", "55", "57")
+}
+
+// explain describes an error of the database without quoting any row. It reports whether the error needs the user's attention.
+func (c *config) explain(err error) (text string, lasting bool) {
+	cause, lasting := postgres.CauseOf(err)
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == noPrivilege {
+		cause = server.Message
+	}
+	if errors.As(err, new(*publish.Problem)) { // a secret or a certificate is missing
+		lasting = true
+	}
+	return fmt.Sprintf("cannot read %s: %s", c.database.Place(), cause), lasting
+}
+
+// `refusal` converts an error of the set-up check. Discovery is retried after any error that is not permanent.
+func (c *config) refusal(err error) error {
+	if stopsJob(err) {
+		return fmt.Errorf("%w: %v", source.ErrPermanent, err.Error())
+	}
+	text, lasting := c.explain(err)
+	if lasting {
+		return fmt.Errorf("%w: %s", source.ErrPermanent, text)
+	}
+	return errors.New(text)
+}

@@ -1,0 +1,370 @@
+package pgsource
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/backoff"
+)
+
+const (
+	// sampleEvery is how often the reader asks where the server's log ends. It trusts an answer for sampleLife.
+	sampleEvery, sampleLife = 500 * time.Millisecond, 2500 * time.Millisecond
+	// lastingFailures is how often in a row the server may refuse a request before the job is suspended.
+	lastingFailures = 4
+)
+
+// `waiting` is an error that says why the reader must connect again, although nothing is wrong.
+type waiting string
+
+func (w waiting) Error() string { return string(w) }
+
+// reader reads the source's only split. Its state changes only together with the records of a batch, and everything else is dropped
+// with the connections.
+type reader struct {
+	*config
+	options source.OpenOptions
+
+	state         state
+	shapes        map[string]*shape
+	encodedShapes []byte
+	committed     atomic.Pointer[commit]
+	// firstConfirmed is where the slot was when the reader connected.
+	firstConfirmed lsn
+	// `accepts` is set until the reader has used the user's acceptance of a gap. See `diverge` for the other two.
+	accepts, mayDiverge, diverged bool
+
+	// `db` is nil while the reader is not connected. A bounded source has no stream and no decoder.
+	db      *session
+	stream  *stream
+	decoder *decoder
+	tables  []*followed
+	types   map[uint32]valueType
+
+	// `pending` is the part of `room` that has not been emitted.
+	pending, room []change
+	fetchLimit    int
+	scratch       []byte
+	chunk         chunk
+	// A chunk counts if its snapshot sees the transactions in `passed`, and all before `horizon`. See awaitOlderTransactions for firstHorizon.
+	passed                []xid
+	horizon, firstHorizon *xid
+
+	// `sample` is an end of the server's log that the position has not reached yet, or 0.
+	sample    lsn
+	sampledAt time.Time
+
+	nextChunk, nextCatalog, nextTry, lostAt time.Time
+	pauses                                  *backoff.Backoff
+	refusals                                int
+	// `waits` says why the reader makes no progress, or is empty. `noticed` holds the kinds of notices that were given.
+	waits   string
+	noticed map[string]bool
+
+	// mu guards the fields below. All changes up to the time currentAt are among the first `end` records.
+	mu        sync.Mutex
+	end       int64
+	currentAt time.Time
+	report    source.Report
+}
+
+func newReader(c *config, options source.OpenOptions) (*reader, error) {
+	r := &reader{
+		config: c, options: options, accepts: options.AcceptGap, fetchLimit: 4,
+		shapes: map[string]*shape{}, noticed: map[string]bool{}, pauses: backoff.New(50*time.Millisecond, 2*time.Second),
+	}
+	err := r.restore(options.State)
+	r.state.Offset = options.Splits[0].StartOffset
+	return r, err
+}
+
+// Poll implements [source.Reader]. While the database is away, it returns no records and no error.
+func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
+	if wait := time.Until(r.nextTry); wait > 0 {
+		_ = backoff.Sleep(ctx, min(wait, pollWait)) // the caller sees the end of ctx
+		return nil
+	}
+	defer r.publish()
+	err := r.step(ctx, b, limit)
+	switch {
+	case err == nil || ctx.Err() != nil:
+		if err != nil {
+			r.disconnect()
+		}
+		return nil
+	case errors.Is(err, errEnd):
+		return io.EOF
+	case stopsJob(err) || errors.Is(err, source.ErrStateTooLarge):
+		r.disconnect()
+		return err
+	}
+	return r.retry(err)
+}
+
+// errEnd means that a bounded source has read all its tables.
+var errEnd = errors.New("all tables have been read")
+
+// `retry` schedules another connection after an error. That connection also finds any gap that is behind the error.
+func (r *reader) retry(err error) error {
+	if r.stream != nil {
+		r.lostAt = time.Now()
+	}
+	r.disconnect()
+	text, _ := r.explain(err)
+	if w, ok := errors.AsType[waiting](err); ok {
+		text = string(w)
+	}
+	if mayLast(err) {
+		if r.refusals++; r.refusals == lastingFailures {
+			return needsUser("%s; correct that, and run `holdfast resume %s`", text, r.spec.Owner.JobName)
+		}
+	}
+	if text != r.waits {
+		r.options.Logger.Warn("the source waits, and tries again", "reason", text)
+	}
+	r.waits, r.nextTry = text, time.Now().Add(r.pauses.Next())
+	return nil
+}
+
+// step does the next piece of work: it connects, emits what waits, or gets a chunk or changes.
+func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
+	switch {
+	case r.db == nil:
+		r.types = map[uint32]valueType{}
+		if err := r.connect(ctx); err != nil {
+			return err
+		}
+		r.waits, r.nextCatalog = "", time.Now().Add(r.Catalog)
+		return r.checkStateSize()
+	case r.chunk.table != nil:
+		r.emitChunk(b, limit)
+		return nil
+	case len(r.pending) > 0:
+		return r.emitChanges(ctx, b, limit)
+	}
+	if err := r.look(ctx); err != nil {
+		return err
+	}
+	t, until := r.unreadTable(), lsn(0)
+	if t != nil {
+		if until = r.awaited(t); t.Reading == nil {
+			return nil
+		}
+	}
+	switch {
+	case t == nil && r.bounded():
+		return errEnd
+	case t != nil && until == 0 && time.Now().After(r.nextChunk):
+		return r.readChunk(ctx, t)
+	case until != 0:
+		if err := r.stream.ask(); err != nil {
+			return err
+		}
+	}
+	if err := r.receiveChanges(ctx, limit, until); err != nil {
+		return err
+	}
+	return r.emitChanges(ctx, b, limit)
+}
+
+// `look` checks the catalog and asks for the end of the log, if it is time to.
+func (r *reader) look(ctx context.Context) (err error) {
+	now := time.Now()
+	if now.After(r.nextCatalog) {
+		if err := r.checkCatalog(ctx); err != nil {
+			return err
+		}
+	}
+	if r.bounded() {
+		return nil
+	}
+	r.markQuiet()
+	if r.sample != 0 && r.state.At.Next >= r.sample && !r.decoder.expects {
+		r.sample = 0
+		r.caughtUp()
+	}
+	if r.sample == 0 && now.Sub(r.sampledAt) >= sampleEvery {
+		r.sampledAt = now
+		r.sample, err = r.db.flushed(ctx)
+	}
+	return err
+}
+
+// caughtUp records that all changes from before the last sample have been emitted.
+func (r *reader) caughtUp() {
+	r.refusals, r.mayDiverge = 0, false
+	r.pauses.Reset()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.CurrentAt = r.sampledAt
+	if r.unreadTable() == nil {
+		r.end, r.currentAt = r.state.Offset, r.sampledAt
+	}
+}
+
+// checkCatalog suspends the job if the catalog shows changes that the slot does not deliver (P8).
+func (r *reader) checkCatalog(ctx context.Context) error {
+	tables, err := r.describeAll(ctx, r.db)
+	if err != nil {
+		return err
+	}
+	var p publication
+	if !r.bounded() {
+		if p, err = r.readPublication(ctx, r.db, tables); err != nil {
+			return err
+		}
+		if g := r.publicationGap(p); g != nil {
+			return r.suspend(g)
+		}
+	}
+	for i, t := range r.tables {
+		if err := r.update(ctx, t, tables[i]); err != nil {
+			return err
+		}
+		if g := r.memberGap(r.shapes[t.given], t.table, p); g != nil {
+			return r.suspend(g)
+		}
+	}
+	r.nextCatalog = time.Now().Add(r.Catalog)
+	return nil
+}
+
+// update replaces the description of a table, unless the table has a gap.
+func (r *reader) update(ctx context.Context, t *followed, now *table) error {
+	was := r.shapes[t.given]
+	if g := r.compare(was, now); g != nil {
+		return r.suspend(g)
+	}
+	if !slices.Equal(t.Columns, now.Columns) || t.Name != now.Name {
+		current, err := r.currentLayout(ctx, now)
+		if err != nil {
+			return err
+		}
+		t.current, t.relation = current, nil
+	}
+	t.table = now
+	if s := shapeOf(now, was.Member); !reflect.DeepEqual(s, was) {
+		r.setShape(t.given, s)
+		return r.checkStateSize()
+	}
+	return nil
+}
+
+// emit appends a record to the batch, and returns the record's buffer.
+func (r *reader) emit(b *source.Batch, rec record) []byte {
+	e := source.Entry{Offset: r.state.Offset, LeaderEpoch: -1, TimestampMillis: rec.millis, Value: rec.text[rec.start:rec.end]}
+	if rec.err != nil {
+		b.AppendUnreadable(e, rec.err)
+	} else {
+		b.Append(e)
+	}
+	r.state.Offset++
+	r.refusals = 0
+	return rec.text
+}
+
+func (r *reader) noticeOnce(kind, text string) {
+	if !r.noticed[kind] {
+		r.noticed[kind] = true
+		r.options.Notice(kind, text)
+	}
+}
+
+// publish updates the report that other goroutines read.
+func (r *reader) publish() {
+	activity := ""
+	if t := r.unreadTable(); t != nil {
+		activity = t.describeReading()
+	}
+	if r.waits != "" {
+		activity = cmp.Or(activity, "following") + "; waits: " + r.waits
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Activity = activity
+}
+
+func (t *followed) describeReading() string {
+	estimate := 0.0
+	for _, p := range t.Parts {
+		estimate += p.Rows
+	}
+	if float64(t.Reading.Rows) >= estimate {
+		return fmt.Sprintf("reading %s: %d rows so far", t.Name, t.Reading.Rows)
+	}
+	return fmt.Sprintf("reading %s: %d %% (%d of about %.0f rows)", t.Name, int(100*float64(t.Reading.Rows)/estimate), t.Reading.Rows, estimate)
+}
+
+// Report implements [source.Reporter].
+func (r *reader) Report() source.Report {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.report
+}
+
+// Listing implements [source.Lister]. Event time waits until all tables have been read.
+func (r *reader) Listing() source.Listing {
+	unread := func(name string) bool { return r.state.Tables[name] == nil || r.state.Tables[name].Reading != nil }
+	return source.Listing{Read: !r.bounded() && !slices.ContainsFunc(r.spec.Topics, unread)}
+}
+
+// Positions implements [source.Reader].
+func (r *reader) Positions(dst []source.Position) []source.Position {
+	return append(dst, source.Position{NextOffset: r.state.Offset, LeaderEpoch: -1})
+}
+
+// RecentEnds implements [source.EndWatcher]. The end is known only while the reader keeps up with the server.
+func (r *reader) RecentEnds(dst []int64, since time.Time) []int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.currentAt) > sampleLife || r.currentAt.Before(since) {
+		return append(dst, -1)
+	}
+	return append(dst, r.end)
+}
+
+// CommitForDisplay implements [source.Reader].
+func (*reader) CommitForDisplay([]source.Position) {}
+
+// disconnect closes the connections, and drops everything that has not been emitted.
+func (r *reader) disconnect() {
+	if r.stream != nil {
+		r.stream.close()
+	}
+	if r.db != nil {
+		r.db.close()
+	}
+	r.db, r.stream, r.decoder, r.pending, r.room, r.chunk, r.sample = nil, nil, nil, nil, nil, chunk{}, 0
+}
+
+// Close implements [source.Reader].
+func (r *reader) Close() error {
+	r.disconnect()
+	return nil
+}
+
+// idleReader is the reader of a subtask without the split.
+type idleReader struct{ bounded bool }
+
+// Poll implements [source.Reader].
+func (r idleReader) Poll(ctx context.Context, _ *source.Batch, _ int) error {
+	if r.bounded {
+		return io.EOF
+	}
+	_ = backoff.Sleep(ctx, pollWait) // the caller sees the end of ctx
+	return nil
+}
+
+func (idleReader) Positions(dst []source.Position) []source.Position { return dst }
+func (idleReader) CommitForDisplay([]source.Position)                {}
+func (idleReader) State() [][]byte                                   { return nil }
+func (idleReader) Close() error                                      { return nil }

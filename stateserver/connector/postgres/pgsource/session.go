@@ -1,0 +1,124 @@
+package pgsource
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// queryTimeout bounds a statement, so that a server that has vanished is noticed.
+const queryTimeout = 2 * time.Minute
+
+// textForms fixes the text of values, whatever the defaults of the database and the user are. With row_security off, a policy that
+// would hide rows causes an error instead.
+var textForms = map[string]string{
+	"DateStyle": "ISO, YMD", "TimeZone": "UTC", "IntervalStyle": "iso_8601", "extra_float_digits": "3", "bytea_output": "hex",
+	"row_security": "off", "jit": "off",
+}
+
+// session is a connection for queries.
+type session struct{ pg *pgconn.PgConn }
+
+// connectionConfig returns the settings that all connections of the source share.
+func (c *config) connectionConfig() (*pgconn.Config, error) {
+	pc, err := c.database.Config(c.env)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(pc.RuntimeParams, textForms)
+	pc.RuntimeParams["application_name"] = c.name
+	if c.bounded() { // a replica will do
+		pc.ValidateConnect = nil
+	}
+	return pc, nil
+}
+
+func (c *config) dial(ctx context.Context) (*session, error) {
+	pc, err := c.connectionConfig()
+	if err != nil {
+		return nil, err
+	}
+	pg, err := pgconn.ConnectConfig(ctx, pc)
+	if err != nil {
+		return nil, err
+	}
+	return &session{pg}, nil
+}
+
+func hangUp(pg *pgconn.PgConn) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = pg.Close(ctx) // the socket is closed in any case
+}
+
+func (s *session) close() { hangUp(s.pg) }
+
+// exec runs statements without parameters.
+func (s *session) exec(ctx context.Context, sql string) error {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	return s.pg.Exec(ctx, sql).Close()
+}
+
+func parameters(args []string) [][]byte {
+	params := make([][]byte, len(args))
+	for i, arg := range args {
+		params[i] = []byte(arg)
+	}
+	return params
+}
+
+// `each` runs a query, and passes the text of each row's values to `take`. The values are valid until `take` returns.
+func (s *session) each(ctx context.Context, sql string, args []string, take func(values [][]byte)) error {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	result := s.pg.ExecParams(ctx, sql, parameters(args), nil, nil, nil)
+	for result.NextRow() {
+		take(result.Values())
+	}
+	_, err := result.Close()
+	return err
+}
+
+var errNoRow = errors.New("the query has returned no row")
+
+// `get` runs a query for one row, and decodes the row's columns into the fields of the struct `to`, by their names.
+func (s *session) get(ctx context.Context, to any, sql string, args ...string) error {
+	decoded := errNoRow
+	err := s.each(ctx, "SELECT to_json(q) FROM ("+sql+") q", args, func(values [][]byte) { decoded = json.Unmarshal(values[0], to) })
+	if err != nil {
+		return err
+	}
+	return decoded
+}
+
+// lsn is a position in the write-ahead log. Its JSON is PostgreSQL's text.
+type lsn pglogrepl.LSN
+
+func (l lsn) String() string { return pglogrepl.LSN(l).String() }
+
+// MarshalText implements encoding.TextMarshaler.
+func (l lsn) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (l *lsn) UnmarshalText(text []byte) error {
+	parsed, err := pglogrepl.ParseLSN(string(text))
+	*l = lsn(parsed)
+	return err
+}
+
+// `flushed` returns how far the server's log is durable.
+func (s *session) flushed(ctx context.Context) (lsn, error) {
+	var row struct{ Flushed lsn }
+	err := s.get(ctx, &row, "SELECT pg_current_wal_flush_lsn() AS flushed")
+	return row.Flushed, err
+}
+
+// quote returns a name as an SQL identifier.
+func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

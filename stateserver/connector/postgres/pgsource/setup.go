@@ -1,0 +1,258 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+// server is what the source needs to know of the server and its settings.
+type server struct {
+	Version  int
+	Database uint32
+	// DatabaseName is quoted.
+	DatabaseName         string
+	WALLevel, Standbys   string
+	Unlimited, MayCreate bool
+}
+
+const serverQuery = `SELECT current_setting('server_version_num')::int AS version, oid::int8 AS database, quote_ident(datname) AS databasename,
+	current_setting('wal_level') AS wallevel, current_setting('synchronous_standby_names') AS standbys,
+	current_setting('max_slot_wal_keep_size', true) = '-1' AS unlimited, has_database_privilege(oid, 'CREATE') AS maycreate
+FROM pg_database WHERE datname = current_database()`
+
+// Versions of PostgreSQL.
+const oldestVersion, withFailoverSlots = 130000, 170000
+
+// checkServer reads the server's settings, and checks that they allow the source's mode.
+func (c *config) checkServer(ctx context.Context, db *session) (s server, _ error) {
+	switch err := db.get(ctx, &s, serverQuery); {
+	case err != nil:
+		return s, err
+	case s.Version < oldestVersion:
+		return s, needsUser("the source needs PostgreSQL 13 or newer, but %s has version %d", c.database.Place(), s.Version/10000)
+	case s.WALLevel != "logical" && !c.bounded():
+		return s, needsUser("following a table needs wal_level logical, but %s has %s; as a superuser, run: ALTER SYSTEM SET wal_level = logical; "+
+			"and restart the server. A source that reads the table only once does not need this", c.database.Place(), s.WALLevel)
+	}
+	return s, nil
+}
+
+// checkSetUp checks everything that a new job needs, and changes nothing (P9).
+func (c *config) checkSetUp(ctx context.Context) error {
+	db, err := c.dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer db.close()
+	s, err := c.checkServer(ctx, db)
+	if err != nil {
+		return err
+	}
+	tables, err := c.describeAll(ctx, db)
+	if err == nil {
+		err = c.checkExcluded(tables)
+	}
+	if err != nil || c.bounded() {
+		return err
+	}
+	replication, err := c.dialReplication(ctx)
+	if err != nil {
+		return err
+	}
+	hangUp(replication)
+	if _, err := c.planPublication(ctx, db, s, tables); err != nil {
+		return err
+	}
+	found, err := c.readSlot(ctx, db)
+	if err != nil || c.Slot == "" {
+		return err
+	}
+	return c.checkGivenSlot(found)
+}
+
+// checkExcluded refuses a misspelled name in exclude-columns, which would let the column through.
+func (c *config) checkExcluded(tables []*table) error {
+	for _, name := range c.Excluded {
+		if !slices.ContainsFunc(tables, func(t *table) bool { return t.column(name) != nil }) {
+			return needsUser("exclude-columns names the column %q, which none of the source's tables has; write the name as the table does", name)
+		}
+	}
+	return nil
+}
+
+// checkTable refuses a table whose rows the source could not copy. In particular, no table gets into a publication if that would
+// make its updates fail.
+func (c *config) checkTable(t *table) error {
+	switch {
+	case t.Kind != "r" && !t.partitioned():
+		return needsUser("%s is a view, a foreign table or another relation that is not a table; name an ordinary or partitioned table", t.Name)
+	case t.Inherited:
+		return needsUser("other tables inherit from %s, so its queries return rows that are not its own; name those tables instead", t.Name)
+	case len(t.Key) == 0:
+		return needsUser("the table %s has no primary key, by which the source tells its rows apart; run: ALTER TABLE %[1]s ADD PRIMARY KEY (COLUMNS); "+
+			"or: ALTER TABLE %[1]s ADD COLUMN row_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY;", t.Name)
+	case t.Policed:
+		return needsUser("row security would hide rows of %s from the source; as a superuser, run: ALTER ROLE %s BYPASSRLS;", t.Name, c.user())
+	case c.bounded():
+		return nil
+	case t.Deferrable:
+		return needsUser("the primary key of %s is deferrable, so two rows can have the same key for a while; drop the constraint, and run: "+
+			"ALTER TABLE %[1]s ADD PRIMARY KEY (%s);", t.Name, t.keyList())
+	}
+	for _, p := range t.Parts {
+		if !p.Logged {
+			return needsUser("the changes of %s are not in the write-ahead log; if it is an unlogged table, run: ALTER TABLE %[1]s SET LOGGED;", p.Name)
+		}
+		if p.Identity != "d" && p.Identity != "f" {
+			return needsUser("the replica identity of %s lacks its primary key; run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", p.Name)
+		}
+	}
+	return nil
+}
+
+// `wanted` reports whether the rows have the given column.
+func (c *config) wanted(column string) bool {
+	return !slices.Contains(c.Excluded, column) && (c.fields == nil || c.fields.Find(column) >= 0)
+}
+
+// `reads` reports whether the source needs the values of a column.
+func (c *config) reads(t *table, column string) bool {
+	return c.wanted(column) || slices.Contains(t.Key, column) || c.isTime(column)
+}
+
+func (c *config) isTime(column string) bool {
+	return c.EventTime != "" && rows.Fold(column) == rows.Fold(c.EventTime)
+}
+
+// checkColumns refuses columns that the source cannot read, and fields of the program that have no column.
+func (c *config) checkColumns(t *table) error {
+	var names []string
+	for _, col := range t.Columns {
+		switch {
+		case !c.reads(t, col.Name):
+			continue
+		case !col.Readable:
+			return needsUser("the user may not read the column %q of %s; have its owner run: GRANT SELECT ON %[2]s TO %s;", col.Name, t.Name, c.user())
+		case col.Generated && !c.bounded():
+			return needsUser("the column %q of %s is generated, so its changes are not decoded; leave it out of the program's type, or name it in "+
+				"the property exclude-columns. It cannot be part of the primary key", col.Name, t.Name)
+		}
+		names = append(names, col.Name)
+	}
+	if c.EventTime != "" && !slices.ContainsFunc(names, c.isTime) {
+		return needsUser("event-time names the column %q, which the table %s does not have", c.EventTime, t.Name)
+	}
+	for i, f := range c.fields {
+		if len(c.spec.Topics) > 1 && i == c.fields.Find(tableField) {
+			continue
+		}
+		n := len(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.fields.Find(name) != i || !c.wanted(name) }))
+		if n > 1 {
+			return needsUser("several columns of %s match the program's field %q; name all but one in the property exclude-columns", t.Name, f.Name)
+		}
+		if n == 0 && (f.Type.NotNull || len(c.spec.Topics) == 1 && !slices.Contains(c.Excluded, f.Name)) {
+			return needsUser("the program's rows have the field %q, but the table %s has no such column; remove the field in a new version of the "+
+				"program, or run: ALTER TABLE %[2]s ADD COLUMN %s TYPE;", f.Name, t.Name, quote(f.Name))
+		}
+	}
+	return nil
+}
+
+// publication is what the catalog says about the source's publication.
+type publication struct {
+	// Version changes when the publication is created again, or its options change. It is empty if there is no publication.
+	Version           string
+	Complete, ViaRoot bool
+	Owned             bool
+	// Members has an entry for each of the source's tables that is published.
+	Members map[uint32]member
+}
+
+type member struct {
+	// Version changes when the table is added again.
+	Version string
+	// Filtered is set if only some rows or columns are published.
+	Filtered bool
+}
+
+// publicationQuery reads newer columns through JSON, and finds the entries for schemas through pg_depend, because older servers lack them.
+const publicationQuery = `SELECT format('%s/%s', p.oid, p.xmin) AS version, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS complete,
+	pubviaroot AS viaroot, pg_has_role(pubowner, 'USAGE') AS owned,
+	(SELECT json_object_agg(c.oid, json_build_object(
+		'version', (SELECT string_agg(d.objid::text, ',' ORDER BY d.objid) FROM pg_depend d JOIN pg_depend e USING (classid, objid)
+			WHERE d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid AND e.refobjsubid = 0 AND e.refobjid IN (c.oid, c.relnamespace)),
+		'filtered', EXISTS (SELECT FROM pg_publication_rel r WHERE prpubid = p.oid AND prrelid = c.oid
+			AND coalesce(to_json(r) ->> 'prqual', to_json(r) ->> 'prattrs') IS NOT NULL)))
+	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ($2::oid[])
+		AND (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1)) AS members
+FROM pg_publication p WHERE pubname = $1`
+
+func (c *config) readPublication(ctx context.Context, db *session, tables []*table) (p publication, _ error) {
+	var oids []string
+	for _, t := range tables {
+		oids = append(oids, fmt.Sprint(t.OID))
+	}
+	err := db.get(ctx, &p, publicationQuery, c.publication(), "{"+strings.Join(oids, ",")+"}")
+	if errors.Is(err, errNoRow) {
+		return p, nil
+	}
+	return p, err
+}
+
+// planPublication returns the statements that make the publication fit, or an error with those statements if the source may not run
+// them.
+func (c *config) planPublication(ctx context.Context, db *session, s server, tables []*table) (statements string, _ error) {
+	p, err := c.readPublication(ctx, db, tables)
+	if err != nil {
+		return "", err
+	}
+	name, may := quote(c.publication()), c.Publication == "" && (p.Owned || p.Version == "" && s.MayCreate)
+	const options = "(publish = 'insert, update, delete, truncate', publish_via_partition_root = true)"
+	var missing []string
+	for _, t := range tables {
+		m, published := p.Members[t.OID]
+		if m.Filtered {
+			return "", needsUser("the publication %s has only some rows or columns of %s; run: ALTER PUBLICATION %[1]s DROP TABLE %[2]s; "+
+				"ALTER PUBLICATION %[1]s ADD TABLE %[2]s;", name, t.Name)
+		}
+		if !published {
+			missing, may = append(missing, t.Name), may && t.Owned
+		}
+	}
+	switch {
+	case p.Version == "":
+		statements = fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH %s;", name, strings.Join(missing, ", "), options)
+	case !p.Complete || !p.ViaRoot && slices.ContainsFunc(tables, (*table).partitioned):
+		statements = fmt.Sprintf("ALTER PUBLICATION %s SET %s;", name, options)
+	case missing != nil:
+		statements = fmt.Sprintf("ALTER PUBLICATION %s ADD TABLE %s;", name, strings.Join(missing, ", "))
+	}
+	if statements != "" && !may {
+		return "", needsUser("the source needs a publication with all changes of its tables, and may not set that up itself; have the owner of "+
+			"the tables run this, with the privilege CREATE on the database %s: %s", s.DatabaseName, statements)
+	}
+	return statements, nil
+}
+
+// ensurePublication creates or completes the source's own publication, and returns the publication's state afterwards.
+func (c *config) ensurePublication(ctx context.Context, db *session, s server, tables []*table) (publication, error) {
+	for range 3 { // the options, the tables, and a last look
+		statements, err := c.planPublication(ctx, db, s, tables)
+		if err != nil {
+			return publication{}, err
+		}
+		if statements == "" {
+			return c.readPublication(ctx, db, tables)
+		}
+		if err := db.exec(ctx, statements); err != nil && !hasCode(err, duplicateObject, uniqueViolation) { // a zombie was faster
+			return publication{}, err
+		}
+	}
+	return publication{}, needsUser("the publication %s does not list all tables of the source; if one is a partition of a published table, name that table instead",
+		quote(c.publication()))
+}

@@ -1,0 +1,146 @@
+package pgsource
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+)
+
+// The first byte of a state element says whether a `state` or the shapes of the tables follow, as JSON.
+const tagState, tagShapes = 'P', 'S'
+
+// state is the part of a checkpoint that changes with the records.
+type state struct {
+	History history  `json:"history"`
+	Slot    string   `json:"slot"`
+	At      position `json:"at"`
+	// Epoch counts how often the position has begun anew. Positions of different epochs may belong to different logs.
+	Epoch int `json:"epoch"`
+	// Offset counts the records. See also `markQuiet`.
+	Offset int64 `json:"offset"`
+	// Seen is the end of the newest snapshot whose values have been emitted.
+	Seen lsn `json:"seen"`
+	// Publication is the version of the publication.
+	Publication string `json:"publication"`
+	// Tables is indexed by the names that the job gives the tables.
+	Tables map[string]*progress `json:"tables"`
+}
+
+// history identifies the log that positions refer to.
+type history struct {
+	System   string `json:"system"`
+	Timeline int32  `json:"timeline"`
+	Database uint32 `json:"database"`
+}
+
+// position says where the slot's changes continue (P2).
+type position struct {
+	// Next is where the commits begin that have not been passed completely.
+	Next lsn `json:"next"`
+	// Last is the newest transaction with a change, or where the source began if there is none. It equals Next while that transaction
+	// is passed only in part.
+	Last transaction `json:"last"`
+}
+
+// A transaction is identified by the place and the time of its commit.
+type transaction struct {
+	Commit lsn   `json:"commit"`
+	Micros int64 `json:"micros"`
+}
+
+// progress is the state of one table.
+type progress struct {
+	// Since is where the source began to follow the table, or where a gap was last accepted. No earlier change stops the job.
+	Since lsn `json:"since"`
+	// Count is how many changes of the table have been passed in the transaction that commits at CountOf.
+	Count   int64 `json:"count"`
+	CountOf lsn   `json:"count_of"`
+	// Reading is nil once the table has been read.
+	Reading *reading `json:"reading,omitempty"`
+}
+
+// reading is the progress of a table's first reading (P3). A key holds the texts of its columns, and is nil before the first row.
+type reading struct {
+	// Again is set if earlier rows of the table may be downstream.
+	Again bool `json:"again,omitempty"`
+	// The rows up to the key Done were read before the position. Those after it and up to the key Last were read with Snapshot, whose
+	// end the position has not passed yet. If Whole is set, that snapshot has read all the remaining rows.
+	Done     []string  `json:"done"`
+	Last     []string  `json:"last"`
+	Whole    bool      `json:"whole,omitempty"`
+	Snapshot *snapshot `json:"snapshot,omitempty"`
+	Rows     int64     `json:"rows"`
+}
+
+func element(tag byte, v any) []byte {
+	text, _ := json.Marshal(v) // all its fields have JSON
+	return append([]byte{tag}, text...)
+}
+
+// State implements [source.StatefulReader].
+func (r *reader) State() [][]byte {
+	if r.encodedShapes == nil {
+		r.encodedShapes = element(tagShapes, r.shapes)
+	}
+	return [][]byte{element(tagState, r.state), r.encodedShapes}
+}
+
+// setShape records the shape of a table.
+func (r *reader) setShape(name string, s *shape) {
+	r.shapes[name] = s
+	r.encodedShapes = nil
+}
+
+// checkStateSize returns an error if the shapes do not fit into a checkpoint.
+func (r *reader) checkStateSize() error {
+	if size := len(slices.Concat(r.State()...)); r.options.StateBytes > 0 && size > r.options.StateBytes {
+		return fmt.Errorf("%w: the columns and partitions of its tables take %d bytes, and at most %d are allowed; use another state backend than memory, or several sources",
+			source.ErrStateTooLarge, size, r.options.StateBytes)
+	}
+	return nil
+}
+
+func (r *reader) restore(elements [][]byte) error {
+	for _, e := range elements {
+		var to any
+		switch {
+		case len(e) > 0 && e[0] == tagState:
+			to = &r.state
+		case len(e) > 0 && e[0] == tagShapes:
+			to = &r.shapes
+		}
+		if to == nil || json.Unmarshal(e[1:], to) != nil {
+			return errors.New("the state belongs to another kind of source; give this source a new uid")
+		}
+	}
+	return nil
+}
+
+// Commit implements [source.Committer]. A new version that has had no record is on trial, and the job may still go back to the state
+// from before the takeover. So only a checkpoint whose offset has moved confirms the slot (P2).
+func (r *reader) Commit(elements [][]byte) {
+	var s state
+	if len(elements) > 0 && json.Unmarshal(elements[0][1:], &s) == nil && s.Offset > r.options.Splits[0].StartOffset {
+		r.committed.Store(&commit{s.Epoch, s.At.Next})
+	}
+}
+
+// commit is the position in the newest completed checkpoint.
+type commit struct {
+	epoch int
+	next  lsn
+}
+
+// quietBytes is how much log the slot may retain for the trial of a new version.
+const quietBytes = 16 << 20
+
+// markQuiet moves the offset once without a record, if the tables are quiet and the log grows. That ends a trial, and lets the slot
+// advance (P5).
+func (r *reader) markQuiet() {
+	if r.state.Offset == r.options.Splits[0].StartOffset && r.state.At.Next > r.firstConfirmed+quietBytes {
+		r.state.Offset++
+	}
+}

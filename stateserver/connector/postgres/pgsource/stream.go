@@ -1,0 +1,217 @@
+package pgsource
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+const (
+	// statusEvery is how often the server hears from the source, also while the job takes no records.
+	statusEvery = 500 * time.Millisecond
+	// silenceLimit is how long the source listens in vain before it gives a connection up.
+	silenceLimit = 2 * time.Minute
+	// streamBuffer is the size of the buffer for messages. gatherPause lets that buffer fill.
+	streamBuffer, gatherPause = 256 << 10, time.Millisecond
+)
+
+// dialReplication opens a connection that speaks the replication protocol.
+func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
+	pc, err := c.connectionConfig()
+	if err != nil {
+		return nil, err
+	}
+	pc.RuntimeParams["replication"], pc.ValidateConnect = "database", nil
+	pc.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := c.env.Dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return bufferedConn{conn, bufio.NewReaderSize(&gatherer{Reader: conn}, streamBuffer)}, nil
+	}
+	pg, err := pgconn.ConnectConfig(ctx, pc)
+	if hasCode(err, noPrivilege) {
+		return nil, needsUser("the user may not read the write-ahead log; as a superuser, run: ALTER ROLE %s REPLICATION; or on Amazon RDS: GRANT rds_replication TO %[1]s;", c.user())
+	}
+	return pg, err
+}
+
+// bufferedConn reads a socket through a buffer. It lies below TLS, which returns each small record by itself.
+type bufferedConn struct {
+	net.Conn
+	buffer *bufio.Reader
+}
+
+func (c bufferedConn) Read(p []byte) (int, error) { return c.buffer.Read(p) }
+
+// A gatherer pauses after it has drained its socket. The server sends each change by itself, and a system call for each would cost
+// more than the change.
+type gatherer struct {
+	io.Reader
+	drained bool
+}
+
+func (g *gatherer) Read(p []byte) (int, error) {
+	if g.drained {
+		time.Sleep(gatherPause)
+	}
+	n, err := g.Reader.Read(p)
+	g.drained = n > 0 && n < 8<<10
+	return n, err
+}
+
+// stream is a connection on which the slot sends its changes.
+type stream struct {
+	// mu guards the fields below, which the goroutine for status updates uses too.
+	mu sync.Mutex
+	pg *pgconn.PgConn
+	// `received` is the highest position that the server has mentioned. `confirmed` is the slot's position.
+	received, confirmed lsn
+	// `silence` is how long the source has listened since the last message.
+	silence time.Duration
+	// `committed` returns the position up to which the slot may be confirmed.
+	committed func() lsn
+	stop      chan struct{}
+}
+
+// startStream asks for the changes of the transactions that commit at `from` or later.
+func (c *config) startStream(ctx context.Context, pg *pgconn.PgConn, from, confirmed lsn, committed func() lsn) (*stream, error) {
+	names := "publication_names '" + strings.ReplaceAll(quote(c.publication()), "'", "''") + "'"
+	options := pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", names}}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	if err := pglogrepl.StartReplication(ctx, pg, quote(c.slot()), pglogrepl.LSN(from), options); err != nil {
+		return nil, err
+	}
+	s := &stream{pg: pg, received: confirmed, confirmed: confirmed, committed: committed, stop: make(chan struct{})}
+	go s.keepAlive()
+	return s, nil
+}
+
+func (s *stream) keepAlive() {
+	tick := time.NewTicker(statusEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			_ = s.ask() // the next receive finds a broken connection
+		case <-s.stop:
+			return
+		}
+	}
+}
+
+// `ask` confirms the slot, and asks the server how far it has read its log.
+func (s *stream) ask() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sendStatus(true)
+}
+
+// sendStatus confirms the slot up to the newest completed checkpoint, and no further (P2).
+func (s *stream) sendStatus(wantsReply bool) error {
+	if s.pg.IsClosed() {
+		return io.ErrClosedPipe
+	}
+	s.confirmed = max(s.confirmed, s.committed())
+	if err := s.pg.Conn().SetWriteDeadline(time.Now().Add(queryTimeout)); err != nil {
+		return err
+	}
+	return pglogrepl.SendStandbyStatusUpdate(context.Background(), s.pg, pglogrepl.StandbyStatusUpdate{
+		WALWritePosition: pglogrepl.LSN(max(s.received, s.confirmed)), WALFlushPosition: pglogrepl.LSN(s.confirmed),
+		WALApplyPosition: pglogrepl.LSN(s.confirmed), ReplyRequested: wantsReply,
+	})
+}
+
+// A listener takes the messages of a stream.
+type listener interface {
+	// `message` takes a message of pgoutput. `reached` takes a position up to which the server has sent all commits.
+	message(data []byte) error
+	reached(at lsn) error
+	// `patience` returns how long the listener wants more messages, counted from the start of `receive`.
+	patience() time.Duration
+}
+
+// receive passes messages to the listener for as long as the listener wants them.
+func (s *stream) receive(l listener) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	began, deadline := time.Now(), time.Duration(0)
+	for patience := l.patience(); patience > 0; patience = l.patience() {
+		if patience != deadline { // a context for each message would cost more than the message
+			deadline = patience
+			if err := s.pg.Conn().SetReadDeadline(began.Add(deadline)); err != nil {
+				return err
+			}
+		}
+		m, err := s.pg.ReceiveMessage(context.Background())
+		if pgconn.Timeout(err) && !s.pg.IsClosed() {
+			if s.silence += deadline; s.silence > silenceLimit {
+				return fmt.Errorf("the server has sent nothing for %s", silenceLimit)
+			}
+			return nil
+		}
+		if err == nil {
+			s.silence = 0
+			err = s.dispatch(m, l)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *stream) dispatch(m pgproto3.BackendMessage, l listener) error {
+	switch m := m.(type) {
+	case *pgproto3.ErrorResponse:
+		return pgconn.ErrorResponseToPgError(m)
+	case *pgproto3.CopyDone, *pgproto3.CommandComplete:
+		return errors.New("the server has ended the replication")
+	case *pgproto3.CopyData:
+		if len(m.Data) > 0 && m.Data[0] == pglogrepl.XLogDataByteID {
+			data, err := pglogrepl.ParseXLogData(m.Data[1:])
+			if err != nil {
+				return err
+			}
+			return l.message(data.WALData)
+		}
+		if len(m.Data) > 0 && m.Data[0] == pglogrepl.PrimaryKeepaliveMessageByteID {
+			return s.keptAlive(m.Data[1:], l)
+		}
+	}
+	return nil
+}
+
+func (s *stream) keptAlive(data []byte, l listener) error {
+	k, err := pglogrepl.ParsePrimaryKeepaliveMessage(data)
+	if err != nil {
+		return err
+	}
+	s.received = max(s.received, lsn(k.ServerWALEnd))
+	if k.ReplyRequested {
+		if err := s.sendStatus(false); err != nil {
+			return err
+		}
+	}
+	return l.reached(lsn(k.ServerWALEnd))
+}
+
+// close confirms the slot a last time, and ends the connection.
+func (s *stream) close() {
+	close(s.stop)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_ = s.sendStatus(false) // the successor confirms the slot too
+	hangUp(s.pg)
+}

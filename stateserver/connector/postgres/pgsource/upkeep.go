@@ -1,0 +1,72 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+)
+
+// Slot implements [connector.SlotHolder].
+func (Connector) Slot(ctx context.Context, spec connector.Spec, env *connector.Env) (connector.Slot, error) {
+	c, err := parse(spec, env)
+	if err != nil {
+		return connector.Slot{}, err
+	}
+	status := connector.Slot{Name: c.slot()}
+	db, err := c.dial(ctx)
+	var s slot
+	if err == nil {
+		defer db.close()
+		s, err = c.readSlot(ctx, db)
+	}
+	switch {
+	case err != nil:
+		text, _ := c.explain(err)
+		return status, errors.New(text)
+	case !s.Exists:
+		return status, errors.New("the slot does not exist")
+	case s.Invalidated:
+		return status, errors.New("the server has invalidated the slot")
+	}
+	status.RetainedBytes, status.SafeBytes = s.Retained, s.Safe
+	return status, nil
+}
+
+// Release implements [connector.SlotHolder]. It drops the slot and the publication that have the source's own name, and never those of
+// the user (P5). A slot that is in use is not taken from its reader, which may belong to a new job of the same name.
+func (Connector) Release(ctx context.Context, spec connector.Spec, env *connector.Env) error {
+	c, err := parse(spec, env)
+	if err != nil {
+		return fmt.Errorf("%w: %w", connector.ErrSlotStays, err)
+	}
+	if err = c.release(ctx); err == nil {
+		return nil
+	}
+	text, lasting := c.explain(err)
+	if lasting {
+		return fmt.Errorf("%w: %s; run: SELECT pg_drop_replication_slot('%s'); DROP PUBLICATION IF EXISTS %[3]s;", connector.ErrSlotStays, text, c.name)
+	}
+	return errors.New(text)
+}
+
+func (c *config) release(ctx context.Context) error {
+	db, err := c.dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer db.close()
+	var found struct{ Owned bool }
+	const drop = "SELECT count(pg_drop_replication_slot(slot_name)) FROM pg_replication_slots WHERE slot_name = $1"
+	if c.Slot != c.name {
+		if err := db.get(ctx, &found, drop, c.name); err != nil {
+			return err
+		}
+	}
+	err = db.get(ctx, &found, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AS owned FROM pg_publication WHERE pubname = $1", c.name)
+	if err != nil || !found.Owned || c.Publication == c.name {
+		return err
+	}
+	return db.exec(ctx, "DROP PUBLICATION IF EXISTS "+quote(c.name))
+}
