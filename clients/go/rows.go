@@ -79,8 +79,8 @@ const (
 	ChangeRead   ChangeOp = "r"
 )
 
-// Change describes a change to a database row. A source with format.Debezium produces Change values, and a PostgreSQL sink with
-// WithChangelog accepts them.
+// Change describes a change to a database row. A PostgreSQL source and a source with format.Debezium produce Change values, and a
+// PostgreSQL sink with WithChangelog accepts them.
 type Change[T any] struct {
 	Op ChangeOp `json:"op"`
 	// Key holds the row's key columns, encoded as a row.

@@ -1,5 +1,5 @@
-// Package postgres provides the sink for PostgreSQL. The nodes connect to the database and write each row exactly once, so the
-// program needs no driver. A job with this sink takes a checkpoint every 10 seconds unless it sets an interval.
+// Package postgres provides the source and the sink for PostgreSQL. The nodes connect to the database, and read and write each row
+// exactly once, so the program needs no driver. A job with either takes a checkpoint every 10 seconds unless it sets an interval.
 package postgres
 
 import (

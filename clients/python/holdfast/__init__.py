@@ -45,7 +45,7 @@ from .metrics import Counter, Histogram, MetricGroup
 from .offsets import KafkaOffsetsInitializer
 from .operatorstate import BroadcastState, OperatorListState
 from .policies import RecordErrors, dead_letter, fail, retry, skip
-from .postgres import PostgresSink
+from .postgres import PostgresSink, PostgresSource
 from .queries import QueryClient, QueryEntry, StateQuery
 from .ranking import Ranked, SortOrder, ascending, descending
 from .schemas import JsonDeserializationSchema, JsonSerializationSchema, SimpleStringSchema
@@ -75,7 +75,7 @@ __all__ = [
     "JsonSerializationSchema", "KafkaOffsetsInitializer", "KafkaSink", "KafkaSource", "KafkaTopic", "KeyedBatch",
     "KeyedBatchFunction", "KeyedCoProcessFunction", "KeyedProcessFunction", "KeyedStream", "ListState", "ListStateDescriptor",
     "MapFunction", "MapState", "MapStateDescriptor", "Max", "MetricGroup", "Min", "OperatorListState", "OutputTag",
-    "Page", "Parquet", "PostgresSink", "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction",
+    "Page", "Parquet", "PostgresSink", "PostgresSource", "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction",
     "ProcessingTimeSessionWindows", "ProcessingTimeTimer", "ProducerRecord", "QueryClient", "QueryEntry", "Ranked",
     "RecordErrors", "ReduceFunction", "ReducingState", "ReducingStateDescriptor", "Registry", "RestartStrategies",
     "RuntimeContext", "SimpleStringSchema", "SlidingEventTimeWindows", "SlidingProcessingTimeWindows", "SortOrder",

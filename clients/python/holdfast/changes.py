@@ -24,13 +24,12 @@ UNCHANGING.add(Absent)
 
 @dataclasses.dataclass
 class Change(Generic[T]):
-    """A change to a row, as produced by a source with the Debezium format. `join_table` and a keyed PostgresSink accept changes.
-    """
+    """A change to a row, from a PostgresSource or the Debezium format. `join_table` and a keyed PostgresSink accept changes."""
 
     op: str
     """c (create), u (update), d (delete), or r for a row of the first snapshot."""
     key: dict[str, Any] | None = None
-    """The columns of the primary key."""
+    """The columns of the primary key. If a PostgresSource has several tables, `_table` names the row's table."""
     before: T | None = None
     """The former row. Most databases send only the row's key, or nothing."""
     after: T | None = None
@@ -63,7 +62,7 @@ def table_key(update: Any) -> Any:
         return update[0]
     if not update.key:
         raise ValueError("the change has no key: give the table a primary key, or map each change to a pair of key and row")
-    columns = tuple(update.key.values())
+    columns = tuple(value for name, value in update.key.items() if name != "_table")
     return columns[0] if len(columns) == 1 else columns
 
 

@@ -27,6 +27,10 @@ class ConnectorSource:
         self.paths = [paths] if isinstance(paths, str) else list(paths)
         self.properties = properties_of({}, properties)
 
+    def emits_changes(self) -> bool:
+        """Reports whether each value is a Change, even if the program names only the class of the rows."""
+        return False
+
     def of_type(self, type_: Any) -> ConnectorSource:
         """Returns the source for a stream whose values are of the given class. The class's fields are the default columns for
         CSV, and determine how the columns of other formats are spelled.

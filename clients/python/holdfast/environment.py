@@ -86,7 +86,7 @@ class StreamExecutionEnvironment(Settings):
         return self
 
     def from_source(self, source: Any, deserializer: Any = None, uid: str = "") -> DataStream:
-        """Starts a stream with the records of a KafkaSource, a FileSource, a ConnectorSource or a CursorSource.
+        """Starts a stream with the records of a KafkaSource, FileSource, PostgresSource, ConnectorSource or CursorSource.
 
         For a source with a format, the second argument is the class of the rows, such as a dataclass; by default the rows are
         dicts. For other topics, the second argument turns a confluent_kafka.Message into a value; by default the values are the

@@ -36,6 +36,10 @@ def _has_rows(source: Any) -> bool:
     return isinstance(source, ConnectorSource) or bool(_format(source))
 
 
+def _has_changes(source: Any) -> bool:
+    return _format(source).startswith("debezium") or isinstance(source, ConnectorSource) and source.emits_changes()
+
+
 def further_uid(source: Any) -> str:
     """Returns the default uid of a source that is not the first. The uid is not a sequence number, because sources would then
     swap positions if the program reordered its sources.
@@ -49,7 +53,7 @@ def take_records(env: Graph, source: Node) -> Node:
     """
     node, given = env.add(Node("", "Map: ", starts_chain=True, row_type=source.row_type)), source.deserializer
     if given is None or isinstance(given, type) or get_origin(given):
-        if _format(source.source).startswith("debezium") and parts(given)[0] is not Change:
+        if _has_changes(source.source) and parts(given)[0] is not Change:
             given = Change if given is None else Change[given]  # type: ignore[valid-type]
         if _has_rows(source.source) or isinstance(source.source, CursorSource):
             source.deserializer, source.row_type, node.row_type = None, given, given

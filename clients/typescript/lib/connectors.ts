@@ -28,7 +28,7 @@ export interface UpsertOptions<T> {
   key?: ColumnOf<T> | ColumnOf<T>[]
   /** Reports whether a value is a delete. For such a value, the row with the same key is deleted. */
   deletes?(value: T): boolean
-  /** Whether each value is a {@link Change}. It is true by default for a sink with a key and the unmapped values of `debezium()`. */
+  /** Whether each value is a {@link Change}. It is true by default for a sink with a key and the unmapped changes of a source. */
   changelog?: boolean
 }
 

@@ -27,7 +27,7 @@ export type { KafkaMessage, KafkaOffsets, KafkaRecord, KafkaSourceOptions } from
 export type { Counter, Histogram, MetricGroup } from "./metrics.js"
 export type { FileSinkOptions, KafkaSinkOptions, OperatorOptions, RecordErrorAction, RetryOptions } from "./options.js"
 export { retry } from "./policies.js"
-export type { PostgresSinkOptions } from "./postgres.js"
+export type { PostgresSinkOptions, PostgresSourceOptions } from "./postgres.js"
 export type { Logger } from "./probe.js"
 export type { ProcessFunction, ProcessOptions } from "./process.js"
 export { type MapQuery, QueryClient, type QueryEntry, type QueryTarget, type StateQuery } from "./queries.js"
@@ -48,7 +48,16 @@ export {
   uuid,
 } from "./rows.js"
 export { HoldfastError, main, type RunOptions, run } from "./run.js"
-export { type EventTime, fromConnector, fromCursor, fromFiles, fromKafka, fromValues, type RowTime } from "./sources.js"
+export {
+  type EventTime,
+  fromConnector,
+  fromCursor,
+  fromFiles,
+  fromKafka,
+  fromPostgres,
+  fromValues,
+  type RowTime,
+} from "./sources.js"
 export type { Aggregate, Declaration, FoldingState, ListState, MapState, StateOptions, States, ValueState } from "./state.js"
 export { aggregating, broadcastMap, converted, list, map, operatorList, reducing, value } from "./state.js"
 export { type KeyedStream, type Stream, sideOutput, type Table, type WindowedStream } from "./stream.js"

@@ -1,3 +1,4 @@
+import { type Change, changeCodec } from "./changes.js"
 import { duration, instant, string, structured } from "./codecs.js"
 import { type Codec, column, decode } from "./columns.js"
 import type { ConnectorSourceOptions } from "./connectors.js"
@@ -9,6 +10,7 @@ import type { Instance } from "./instance.js"
 import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from "./kafka.js"
 import type { OperatorOptions } from "./options.js"
 import { UnreadableRow } from "./policies.js"
+import { type PostgresSourceOptions, postgresSource } from "./postgres.js"
 import { type RowType, type UntypedRow, untypedRow } from "./rows.js"
 import { Stream, valuesOf } from "./stream.js"
 
@@ -137,7 +139,29 @@ export function fromConnector<T = UntypedRow>(
   return connectorRows(options, options.type ?? (untypedRow as RowType<T>))
 }
 
-function connectorRows<T>(options: ConnectorSourceOptions<T> & { eventTime?: RowTime<T> }, codec: Codec<T>): Stream<T> {
+/** Returns the rows of PostgreSQL tables, and then each inserted row. An update or a delete suspends the job. */
+export function fromPostgres<T = UntypedRow>(
+  options: PostgresSourceOptions<T> & { inserts: true; eventTime?: RowTime<NoInfer<T>> },
+): Stream<T>
+/** Returns the changes of PostgreSQL tables, beginning with their present rows. */
+export function fromPostgres<T = UntypedRow>(
+  options: PostgresSourceOptions<T> & { inserts?: false; eventTime?: Omit<RowTime<NoInfer<T>>, "timestamp"> },
+): Stream<Change<T>>
+export function fromPostgres<T>(
+  options: PostgresSourceOptions<T> & { inserts?: boolean; eventTime?: RowTime<T> },
+): Stream<T> | Stream<Change<T>> {
+  const source = { ...postgresSource(options, options.inserts), eventTime: options.eventTime }
+  const type = options.type ?? (untypedRow as RowType<T>)
+  if (options.inserts) return connectorRows(source, type)
+  const changes = changeCodec(type) as Codec<unknown> as Codec<T>
+  return connectorRows(source, changes, type.columns && `after ROW<${type.columns}>`) as Stream<unknown> as Stream<Change<T>>
+}
+
+function connectorRows<T>(
+  options: ConnectorSourceOptions<T> & { eventTime?: RowTime<T> },
+  codec: Codec<T>,
+  rowType = options.type?.columns,
+): Stream<T> {
   const { column, timestamp, ...strategy } = options.eventTime ?? {}
   const ordered = Object.values(strategy).some((option) => option !== undefined)
   const columns = options.properties?.format === "csv" ? options.type?.columns : undefined
@@ -145,7 +169,7 @@ function connectorRows<T>(options: ConnectorSourceOptions<T> & { eventTime?: Row
     connector: options.connector,
     paths: [options.path].flat(),
     properties: propertiesOf({ columns, "event-time": column }, options.properties),
-    rowType: options.type?.columns,
+    rowType,
     watermarks: ordered ? watermarks(strategy) : undefined,
   }
   return timed(rowsOf(new Vertex({ ...placed(options, "source"), connectorSource }, []), codec), { timestamp })

@@ -26,7 +26,8 @@ function examplesOf(page: string): string {
 }
 
 test("the examples of the manual compile", () => {
-  const pages = ["state", "time", "failed-records", "files", "formats", "postgres", "own-connectors", "observing", "testing-jobs"]
+  const connectors = ["files", "formats", "postgres", "postgres-source", "own-connectors"]
+  const pages = ["state", "time", "failed-records", ...connectors, "observing", "testing-jobs"]
   writeFileSync(path("examples.ts"), prelude + pages.map(examplesOf).join(""))
   const flags = ["--ignoreConfig", "--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"]
   execFileSync(path("../node_modules/.bin/tsc"), [...flags, path("examples.ts")], { stdio: ["ignore", 2, 2] })

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.holdfast.connectors.ConnectorSource;
 import io.holdfast.connectors.CursorSource;
 import io.holdfast.connectors.FileSource;
+import io.holdfast.connectors.PostgresSource;
 import io.holdfast.functions.CheckpointedFunction;
 import io.holdfast.functions.Configuration;
 import io.holdfast.functions.ExecutionConfig;
@@ -201,6 +202,8 @@ public final class StreamExecutionEnvironment {
             return fromSource((KafkaSource<T>) kafka, time, name);
         } else if (source instanceof FileSource<?> files) {
             return fromConnector(files.toProto(), ((FileSource<T>) files).getDeserializer(), time, name);
+        } else if (source instanceof PostgresSource<?> tables) {
+            return fromConnector(tables.toProto(), ((PostgresSource<T>) tables).getDeserializer(), time, name);
         } else if (source instanceof ConnectorSource<?> rows) {
             return fromConnector(rows.toProto(), ((ConnectorSource<T>) rows).getDeserializer(), time, name);
         } else if (source instanceof CursorSource<?> own) {

@@ -22,6 +22,11 @@ public final class RowDeserializationSchema<T> implements DeserializationSchema<
         this(((ParameterizedType) hint.getClass().getGenericSuperclass()).getActualTypeArguments()[0]);
     }
 
+    /** Returns the schema for changes of rows of the given class. */
+    public static <R> RowDeserializationSchema<Change<R>> ofChanges(Class<R> type) {
+        return new RowDeserializationSchema<>(ChangeRows.typeOf(type));
+    }
+
     private RowDeserializationSchema(Type type) {
         this.type = type;
         rows = Rows.of(type);

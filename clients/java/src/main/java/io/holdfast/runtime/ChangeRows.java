@@ -34,6 +34,11 @@ public final class ChangeRows {
         return MAPPER.constructType(type).hasRawClass(Change.class);
     }
 
+    /** Returns the type of the changes of rows of the given class. */
+    public static Type typeOf(Class<?> row) {
+        return MAPPER.getTypeFactory().constructParametricType(Change.class, row);
+    }
+
     Change<Object> read(String json) throws IOException {
         Map<String, String> event = Rows.split(json);
         event.values().removeIf(NULL::equals);
@@ -42,7 +47,8 @@ public final class ChangeRows {
             throw new Rows.MismatchException("a Change needs the op c, u, d or r: use Formats.debezium, or another class", null);
         }
         Change.Op op = Change.Op.values()[index];
-        Map<String, String> before = Rows.split(event.getOrDefault("before", "{}"));
+        // A delete without its former row gets one with only the key, as Debezium sends it.
+        Map<String, String> before = Rows.split(event.getOrDefault("before", op == Change.Op.DELETE ? event.getOrDefault("key", "{}") : "{}"));
         Map<String, String> after = Rows.split(event.getOrDefault("after", "{}"));
         Set<String> absent = new LinkedHashSet<>(columns.keySet());
         Object former = null;

@@ -1,0 +1,31 @@
+package io.holdfast.conformance;
+
+import io.holdfast.StreamExecutionEnvironment;
+import io.holdfast.connectors.Change;
+import io.holdfast.connectors.PostgresSink;
+import io.holdfast.connectors.PostgresSource;
+import io.holdfast.time.WatermarkStrategy;
+import java.util.Map;
+
+/** The job of integration/e2e/connectors/follow_test.go: it copies a table, with a class for its rows and without one. */
+public final class Follow {
+    private static final String URL = System.getenv("DATABASE");
+    private static final String PASSWORD = "${env:HOLDFAST_SECRET_PG}";
+
+    record Account(long id, int n, String notes) {}
+
+    private Follow() {}
+
+    private static <R> void copy(StreamExecutionEnvironment env, Class<R> type, String to) {
+        env.fromSource(PostgresSource.changes(URL, "accounts", type).setPassword(PASSWORD), WatermarkStrategy.noWatermarks(), to).uid(to)
+                .sinkTo(PostgresSink.<Change<R>>builder().setUrl(URL).setTable(to).setKey("id").setPassword(PASSWORD).build())
+                .uid("to-" + to);
+    }
+
+    public static void main(String[] args) throws Exception {
+        StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
+        copy(env, Account.class, "typed");
+        copy(env, Map.class, "untyped");
+        env.execute("follow");
+    }
+}

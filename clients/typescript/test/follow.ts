@@ -1,0 +1,11 @@
+// The job of integration/e2e/connectors/follow_test.go: it copies a table, with a type for its rows and without one.
+import { fromPostgres, integer, main, nullable, row, string } from "holdfast"
+
+const database = { url: process.env.DATABASE ?? "", password: "${env:HOLDFAST_SECRET_PG}" }
+const Account = row({ id: integer, n: integer, notes: nullable(string) })
+
+const typed = fromPostgres({ ...database, table: "accounts", type: Account, uid: "typed" })
+const untyped = fromPostgres({ ...database, table: "accounts", uid: "untyped" })
+const second = untyped.toPostgres({ ...database, table: "untyped", key: "id", uid: "to-untyped" })
+
+await main(typed.toPostgres({ ...database, table: "typed", key: "id", uid: "to-typed" }).job({ name: "follow" }, second))

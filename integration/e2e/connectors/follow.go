@@ -1,0 +1,69 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"time"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/postgres"
+)
+
+type account struct {
+	ID    int64   `json:"id"`
+	N     int32   `json:"n"`
+	Notes *string `json:"notes"`
+}
+
+type (
+	typedChange   = holdfast.Change[account]
+	untypedChange = holdfast.Change[map[string]json.RawMessage]
+)
+
+// logEntry is a change without its large value.
+type logEntry struct {
+	Op  holdfast.ChangeOp `json:"op"`
+	Key json.RawMessage   `json:"key"`
+	N   json.RawMessage   `json:"n"`
+}
+
+func asLogEntry(c untypedChange) (logEntry, error) {
+	e := logEntry{Op: c.Op, Key: c.Key}
+	if c.After != nil {
+		e.N = (*c.After)["n"]
+	}
+	return e, nil
+}
+
+// follow is the job of follow_test.go. It follows the table accounts in the way that `shape` names.
+func follow(shape string) {
+	env, url := holdfast.GetExecutionEnvironment(), os.Getenv("DATABASE")
+	source := postgres.NewSource(url, "accounts").WithPassword("${env:HOLDFAST_SECRET_PG}").With("catalog.interval", "200 ms")
+	if rows := os.Getenv("CHUNK_ROWS"); rows != "" {
+		source = source.With("chunk.max-rows", rows)
+	}
+	to := func(table string) *postgres.Sink {
+		return postgres.NewSink(url, table).WithPassword("${env:HOLDFAST_SECRET_PG}")
+	}
+	changes := holdfast.FromSource(env, "untyped", source, holdfast.FromRow[untypedChange])
+	byOp := func(c untypedChange) string { return string(c.Op) }
+	switch shape {
+	case "window":
+		seconds := holdfast.Window(holdfast.KeyBy(changes, byOp), holdfast.TumblingProcessingTimeWindows(time.Second))
+		holdfast.AggregateWindow(seconds, "count", holdfast.Count[untypedChange]()).Print()
+	case "rebalance":
+		holdfast.SinkTo(holdfast.Rebalance(changes), "to-untyped", to("untyped").WithKey("id").WithChangelog(), holdfast.ToRow[untypedChange])
+	case "both":
+		typed := holdfast.FromSource(env, "typed", source, holdfast.FromRow[typedChange])
+		holdfast.SinkTo(typed, "to-typed", to("typed").WithKey("id").WithChangelog(), holdfast.ToRow[typedChange])
+		holdfast.SinkTo(changes, "to-untyped", to("untyped").WithKey("id").WithChangelog(), holdfast.ToRow[untypedChange])
+	case "log":
+		holdfast.SinkTo(holdfast.Map(changes, "entries", holdfast.MapOf(asLogEntry)), "to-log", to("log"), holdfast.ToRow[logEntry])
+		byKey := holdfast.KeyBy(changes, func(c untypedChange) string { return string(c.Key) })
+		same := holdfast.Map(byKey, "spread", holdfast.MapOf(func(c untypedChange) (untypedChange, error) { return c, nil }))
+		holdfast.SinkTo(same, "to-untyped", to("untyped").WithKey("id").WithChangelog(), holdfast.ToRow[untypedChange])
+	default:
+		holdfast.SinkTo(changes, "to-untyped", to("untyped").WithKey("id").WithChangelog(), holdfast.ToRow[untypedChange])
+	}
+	env.Main("follow")
+}
