@@ -129,7 +129,7 @@ test-quick-librdkafka:
 	scripts/with-librdkafka.sh scripts/gotest.sh librdkafka $(UNIT_LIMIT) ./$(LIBRDKAFKA) -- $(UNIT_FLAGS)
 
 .PHONY: test-all
-test-all: test-unit test-python test-typescript test-java test-compat test-generated test-conformance test-integration test-e2e test-debezium test-registry ## every test, each for its default length: about an hour
+test-all: test-unit test-python test-typescript test-java test-compat test-generated test-conformance test-integration test-e2e test-postgres test-debezium test-registry ## every test, each for its default length: about an hour
 
 .PHONY: sample
 sample: export QUICK_INTEGRATION := $(QUICK_INTEGRATION)
@@ -168,6 +168,14 @@ test-java-cluster: build ## the Java client with nodes and a real Kafka, its exa
 .PHONY: test-examples
 test-examples: build postgres ## every recipe of the cookbook in each of its languages
 	HOLDFAST_TEST_BIN=$(CURDIR)/bin scripts/gotest.sh cookbook $(INTEGRATION_LIMIT) ./integration/e2e/cookbook -- $(CLUSTER_FLAGS) $(TEST_ARGS)
+
+.PHONY: test-postgres
+test-postgres: build postgres ## the PostgreSQL source at full size, and on the newest server of conda-forge: fifteen minutes
+	HOLDFAST_TEST_POSTGRES_LONG=1 HOLDFAST_TEST_KILLS=30 HOLDFAST_TEST_BIN=$(CURDIR)/bin \
+	  scripts/gotest.sh 'PostgreSQL source' $(E2E_LIMIT) ./integration/e2e/connectors -- -count=1 -run='^TestFollow_(Copies|Retained|Large)' $(TEST_ARGS)
+	scripts/postgres-newest.sh scripts/gotest.sh 'newest PostgreSQL' $(UNIT_LIMIT) ./stateserver/connector/postgres/pgsource -- -count=1 $(TEST_ARGS)
+	HOLDFAST_TEST_BIN=$(CURDIR)/bin scripts/postgres-newest.sh \
+	  scripts/gotest.sh 'newest PostgreSQL with nodes' $(E2E_LIMIT) ./integration/e2e/connectors -- -count=1 -run='^TestFollow_(Copies|Keeps|Life)' $(TEST_ARGS)
 
 .PHONY: test-debezium
 test-debezium: postgres ## every type of PostgreSQL through the real Debezium, Kafka and the sink into a second table
@@ -322,6 +330,7 @@ model: ## the models of docs/model: small configurations and most mutations, as 
 	python3 docs/model/time_model.py
 	python3 docs/model/withdrawal_model.py
 	python3 docs/model/target_model.py
+	python3 docs/model/table_source_model.py
 	python3 docs/model/shared_files_model.py
 
 .PHONY: model-full
@@ -333,6 +342,7 @@ model-full: ## every configuration and every mutation of the models (half an hou
 	python3 docs/model/time_model.py
 	python3 docs/model/withdrawal_model.py
 	python3 docs/model/target_model.py
+	python3 docs/model/table_source_model.py
 	python3 docs/model/shared_files_model.py
 
 .PHONY: bench
@@ -421,6 +431,11 @@ NEXMARK_ARGS ?=
 .PHONY: bench-nexmark
 bench-nexmark: ## queries over auction events in JSON in four languages, beside Flink (FLINK_LIB), Quix Streams and Bytewax: hours
 	go run ./integration/nexmark $(NEXMARK_ARGS)
+
+.PHONY: bench-postgres-source
+bench-postgres-source: postgres ## the reader of the PostgreSQL source beside Debezium's embedded engine: ten minutes
+	integration/debezium/debezium.sh
+	go test ./integration/debezium -run='^$$' -bench=. -benchtime=3x -timeout=30m
 
 .PHONY: bench-connectors
 bench-connectors: ## PostgreSQL, Parquet, Avro and CSV beside Flink (FLINK_LIB), psql and Quix Streams: ten minutes

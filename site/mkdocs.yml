@@ -60,6 +60,7 @@ nav:
       - Connect it:
           - docs/kafka.md
           - docs/files.md
+          - docs/postgres-source.md
           - docs/postgres.md
           - docs/formats.md
           - docs/types.md
