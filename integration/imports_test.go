@@ -99,6 +99,7 @@ var serverRooms = map[string][]string{
 	"upstream":  {"connector"},
 	"runner":    {"connector"},
 	"intake":    {"failure", "link"},
+	"shortcut":  {"link"},
 	"rest":      {"access", "failure", "intake", "jobview"},
 	"daemon":    {"", "connector", "runner", "rest", "console", "output", "storage", "backend"},
 }

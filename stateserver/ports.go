@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/intake"
 	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/shortcut"
 )
 
 // Local returns an in-process connection to all public services of this node. Calls on the connection are authorized like calls on
@@ -59,7 +60,9 @@ func (s *Server) makePorts() (err error) {
 	clients := &intake.Port{Gate: s.gate, Identify: s.access.Screen, IsOpen: access.IsOpen, Received: s.metrics.received,
 		LaterLimits: map[string]int{simplev1.SimpleService_Run_FullMethodName: maxAnswerBytes}}
 	s.public = s.newPublic(clients, access.FromConnection, intake.Throttle(s.cfg.Credentials)...)
-	s.local = s.newPublic(&intake.Port{Gate: s.gate, Paid: true, Received: s.metrics.received}, access.FromLocal)
+	s.shortcuts = &shortcut.Table{Received: s.metrics.received, Sent: s.metrics.down.count}
+	s.local = s.newPublic(&intake.Port{Gate: s.gate, Paid: true, Received: s.metrics.received}, access.FromLocal,
+		grpc.ChainStreamInterceptor(s.shortcuts.Server))
 	if s.cfg.Delivery != nil {
 		simplev1.RegisterDeliveryServiceServer(s.public, s.cfg.Delivery)
 	}
@@ -78,7 +81,7 @@ func (s *Server) makePorts() (err error) {
 
 // newPublic creates a server for clients. The server forwards the calls that only the leader may answer.
 func (s *Server) newPublic(port *intake.Port, credentials func(context.Context) access.Credentials, opts ...grpc.ServerOption) *grpc.Server {
-	opts = slices.Concat(opts, s.guard(port), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials))
+	opts = slices.Concat(s.guard(port), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials), opts)
 	server := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(maxSendBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),
 		grpc.ChainUnaryInterceptor(s.node.ToLeader(true)))...)
 	g := port.Registrar(server)

@@ -34,6 +34,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/leader"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/output"
+	"github.com/holdfast-io/holdfast/stateserver/shortcut"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/stream"
 	"github.com/holdfast-io/holdfast/stateserver/tracing"
@@ -149,6 +150,7 @@ type Server struct {
 	// `local` offers the same services as `public`, over localConn.
 	public, internal, local *grpc.Server
 	localConn               *access.Local
+	shortcuts               *shortcut.Table
 	gate                    *intake.Gate
 	health                  *health.Server
 	ctx                     context.Context

@@ -20,7 +20,7 @@ import (
 // permissions, because this node has already admitted the streams' slot and directed the slot to a subtask's state.
 func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	if address == "" || address == s.cfg.ClientAddress {
-		return s.localConn.DialFor(ctx, opts...)
+		return s.localConn.DialFor(ctx, append(opts, grpc.WithChainStreamInterceptor(s.shortcuts.Client))...)
 	}
 	id := ""
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
