@@ -72,6 +72,29 @@ func (t Temporal) Append(dst []byte, n int64) ([]byte, error) {
 	return AppendTicks(dst, n, t.Unit, t.Kind)
 }
 
+// Printer returns a function like Append that reuses the text of the previous date. The function is not safe for concurrent use.
+func (t Temporal) Printer() func(dst []byte, n int64) ([]byte, error) {
+	if t.Kind != Timestamp && t.Kind != Instant {
+		return t.Append
+	}
+	const dateBytes = len(`"2006-01-02T`)
+	perDay := int64(24 * time.Hour / t.Unit)
+	var date [dateBytes]byte
+	var midnight, next int64
+	return func(dst []byte, n int64) ([]byte, error) {
+		if midnight <= n && n < next {
+			nanos := uint64(n-midnight) * uint64(t.Unit)
+			return appendClock(append(dst, date[:]...), uint32(nanos/1e9), int(nanos%1e9), t.Kind), nil
+		}
+		out, err := t.Append(dst, n)
+		if text := out[len(dst):]; n >= 0 && n < math.MaxInt64-perDay && len(text) > dateBytes && text[dateBytes-1] == 'T' {
+			date, midnight = [dateBytes]byte(text), n-n%perDay
+			next = midnight + perDay
+		}
+		return out, err
+	}
+}
+
 // AppendDuration appends `ticks` as a JSON string with an ISO 8601 duration, such as "-PT1H30M0.5S". `unit` is at most a second.
 func AppendDuration(dst []byte, ticks int64, unit time.Duration) []byte {
 	dst = append(dst, '"')

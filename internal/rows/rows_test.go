@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"math/rand/v2"
 	"reflect"
@@ -15,6 +16,29 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/require"
 )
+
+func TestTemporal_PrinterEqualsAppend(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, temporal := range Temporals {
+		printTime, n := temporal.Printer(), int64(0)
+		for range 20_000 {
+			switch random.IntN(8) {
+			case 0:
+				n = int64(random.Uint64()) >> random.IntN(40)
+			case 1: // midnight
+				n -= n % int64(24*time.Hour/max(temporal.Unit, 1))
+			case 2:
+				n = math.MaxInt64
+			default:
+				n += random.Int64N(3)<<random.IntN(2)*1000 + random.Int64N(3) - 1001
+			}
+			want, wantErr := temporal.Append([]byte("["), n)
+			if got, err := printTime([]byte("["), n); string(got) != string(want) || (err == nil) != (wantErr == nil) {
+				t.Fatalf("%s of %d: expected %s, %v; got %s, %v", name, n, want, wantErr, got, err)
+			}
+		}
+	}
+}
 
 func TestNormalizer_Table(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")

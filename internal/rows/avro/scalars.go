@@ -53,6 +53,10 @@ func (d *decoder) integer(w, r *node) decode {
 		t, isTime = r.temporal()
 	}
 	narrow, isFloat, bits := w.Type == "int", r.Type == "float" || r.Type == "double", widths[r.Type]
+	if !narrow && !isFloat && !isTime {
+		return func(dst []byte) ([]byte, error) { return strconv.AppendInt(dst, d.long(), 10), nil }
+	}
+	printTime := t.Printer()
 	return func(dst []byte) ([]byte, error) {
 		switch n := d.long(); {
 		case narrow && int64(int32(n)) != n:
@@ -60,7 +64,7 @@ func (d *decoder) integer(w, r *node) decode {
 		case isFloat:
 			return rows.AppendFloat(dst, float64(n), bits), nil
 		case isTime:
-			return t.Append(dst, n)
+			return printTime(dst, n)
 		default:
 			return strconv.AppendInt(dst, n, 10), nil
 		}

@@ -39,6 +39,9 @@ type schemaCache struct {
 	entries map[schemaID]*entry
 	size    int
 	joined  []byte
+	// `last` is the entry of the previous message, or nil if that entry has an error. Most messages have the same schema.
+	last   *entry
+	lastID schemaID
 }
 
 // schemaID names a schema by the magic byte and id. The same id can mean a different schema for a topic in another registry
@@ -69,21 +72,30 @@ func (c *schemaCache) decode(ctx context.Context, topic string, dst, message, he
 	if len(message) < n || message[0] > magicGUID || header != nil && len(header) < n {
 		return dst, errMagic
 	}
-	key := schemaID{topic: topic}
-	copy(key.id[:], message[:n])
-	e := c.entries[key]
-	if e == nil || e.err != nil && time.Now().After(e.expiry) {
-		if e, err = c.load(ctx, key); err != nil {
+	if c.last == nil || string(message[:n]) != string(c.lastID.id[:n]) || topic != c.lastID.topic {
+		c.lastID = schemaID{topic: topic}
+		copy(c.lastID.id[:], message[:n])
+		if c.last, err = c.find(ctx, c.lastID); err != nil {
 			return dst, err
 		}
 	}
+	if c.last.footprint != nil {
+		return c.last.decodeWithinBudget(ctx, dst, message[n:])
+	}
+	return c.last.decode(dst, message[n:])
+}
+
+// `find` returns the entry of a schema that can be used, or else nil and an error.
+func (c *schemaCache) find(ctx context.Context, key schemaID) (e *entry, err error) {
+	if e = c.entries[key]; e == nil || e.err != nil && time.Now().After(e.expiry) {
+		if e, err = c.load(ctx, key); err != nil {
+			return nil, err
+		}
+	}
 	if e.err != nil {
-		return dst, e.err
+		return nil, e.err
 	}
-	if e.footprint != nil {
-		return e.decodeWithinBudget(ctx, dst, message[n:])
-	}
-	return e.decode(dst, message[n:])
+	return e, nil
 }
 
 func (e *entry) decodeWithinBudget(ctx context.Context, dst, payload []byte) ([]byte, error) {
