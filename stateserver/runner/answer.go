@@ -16,10 +16,23 @@ type answerReader struct {
 	to    rounds.Effects
 	// `emitted` counts the records on outputs that some step reads.
 	emitted int
+	// `next` is the instance that the program may answer for in advance, or nil. ofNext collects that answer.
+	next   *instance
+	ofNext []*simplev1.Answer
+	// prefixBytes is the total size of the answer's prefixes. `joined` holds the last value that had a prefix.
+	prefixBytes int
+	joined      []byte
 }
+
+// maxPrefixBytes limits the prefixes of an answer, so that a small answer cannot add much to the state.
+const maxPrefixBytes = 16 << 20
 
 // take handles one message of the answer.
 func (a *answerReader) take(m *simplev1.Answer) error {
+	a.noteNext(m)
+	if a.err != nil {
+		return a.failed("S33", nil)
+	}
 	for _, c := range m.GetChanges() {
 		if err := a.changes(c); err != nil || a.err != nil {
 			return a.failed("S9", err)
@@ -34,6 +47,31 @@ func (a *answerReader) take(m *simplev1.Answer) error {
 		}
 	}
 	return a.failed("S11", a.postponed(m))
+}
+
+// noteNext keeps the part of the next instance's answer that a message has. The checks make sure that all output fits into one call
+// of that instance.
+func (a *answerReader) noteNext(m *simplev1.Answer) {
+	if m.GetNext() == nil && a.ofNext == nil {
+		return
+	}
+	records := a.emitted
+	for _, o := range m.GetOutputs() {
+		records += int(o.GetRecords().GetCount())
+		if o.GetRecords().GetValues() != nil {
+			a.fail("an answer with next must have no values")
+		}
+	}
+	switch {
+	case a.next == nil:
+		a.fail("the answer has next, but the call has no next_instance")
+	case records > len(a.batch.Rows):
+		a.fail("an answer with next may have at most the %d records of its call, got %d", len(a.batch.Rows), records)
+	case m.GetNext() != nil:
+		a.ofNext = append(a.ofNext, m.GetNext())
+	case !m.GetMore():
+		a.fail("an answer with next must have it in its last message")
+	}
 }
 
 // `postponed` requeues the records that the program left unprocessed. The first record of a call cannot be postponed, so each call
@@ -85,9 +123,16 @@ func (a *answerReader) changes(c *simplev1.Changes) error {
 	a.indexes("key_indexes", keys, a.keyCount())
 	a.numbers("operations", len(operations), len(keys))
 	values, mapKeys := a.column("values", c.GetValues(), len(keys)), a.column("map_keys", c.GetMapKeys(), len(keys))
+	prefixes := c.GetPrefixLengths()
+	a.checkPrefixes(c)
 	var err error
 	for i := 0; i < len(keys) && err == nil && a.err == nil; i++ {
 		key, value, mapKey, operation := int(keys[i]), values.next(), mapKeys.next(), simplev1.Operation_OPERATION_SET
+		if len(prefixes) > 0 && prefixes[i] > 0 {
+			prefix := a.batch.Rows[c.GetPrefixRecords()[i]].Value[:prefixes[i]]
+			a.joined = append(append(a.joined[:0], prefix...), value...)
+			value = a.joined
+		}
 		if len(operations) > 0 {
 			operation = operations[i]
 		}
@@ -109,6 +154,25 @@ func (a *answerReader) changes(c *simplev1.Changes) error {
 		}
 	}
 	return err
+}
+
+// checkPrefixes checks that the prefixes of changes lie within the call's values (rule S34).
+func (a *answerReader) checkPrefixes(c *simplev1.Changes) {
+	lengths, records := c.GetPrefixLengths(), c.GetPrefixRecords()
+	a.numbers("prefix_lengths", len(lengths), len(c.GetKeyIndexes()))
+	a.indexes("prefix_records", records, len(a.batch.Rows))
+	if len(lengths) != len(records) || len(lengths) > 0 && !a.takesPrefixes() {
+		a.fail("changes may have prefixes only with Open.prefixes, and need a record for each length")
+	}
+	for i := 0; i < len(lengths) && a.err == nil; i++ {
+		a.prefixBytes += int(lengths[i])
+		if has := len(a.batch.Rows[records[i]].Value); int(lengths[i]) > has {
+			a.fail("a prefix has %d bytes, but the value of its record has only %d", lengths[i], has)
+		}
+	}
+	if a.prefixBytes > maxPrefixBytes {
+		a.fail("the prefixes of an answer may have at most %d bytes", maxPrefixBytes)
+	}
 }
 
 func (a *answerReader) timers(t *simplev1.Timers) (err error) {
@@ -144,7 +208,11 @@ func (a *answerReader) output(o *simplev1.Output) (err error) {
 	a.numbers("causes", len(causes), n)
 	a.numbers("timestamps", len(times), n)
 	a.indexes("causes", causes, len(a.batch.Rows))
-	values, keys := a.column("values", records.GetValues(), n), a.column("keys", records.GetKeys(), n)
+	least := int32(-1)
+	if a.batch.SourceValue != nil {
+		least = sourceLength
+	}
+	values, keys := a.columnFrom(least, "values", records.GetValues(), n), a.column("keys", records.GetKeys(), n)
 	if a.err != nil || u == nil || n == 0 {
 		return nil
 	}
@@ -155,8 +223,11 @@ func (a *answerReader) output(o *simplev1.Output) (err error) {
 		if len(causes) > 0 {
 			cause = int(causes[i])
 		}
+		ofSource := values.nextIsSource()
 		r, time := row{Key: keys.next(), Value: values.next()}, a.batch.Times[cause]
-		if values.absent() {
+		if ofSource {
+			r.Value = a.batch.SourceValue(cause)
+		} else if values.absent() {
 			r.Value = a.batch.Rows[cause].Value
 		}
 		if len(times) > 0 {

@@ -21,6 +21,12 @@ type cells struct {
 
 func (c *cells) absent() bool { return c.data == nil }
 
+// sourceLength is the length that stands for the value of the source's record (rule S20).
+const sourceLength = -2
+
+// nextIsSource reports whether the next row stands for the value of the source's record.
+func (c *cells) nextIsSource() bool { return len(c.lengths) > 0 && c.lengths[0] == sourceLength }
+
 func (c *cells) next() []byte {
 	if len(c.lengths) == 0 {
 		return nil
@@ -63,12 +69,17 @@ func (c *checker) indexes(name string, indexes []uint32, below int) {
 
 // `column` checks a column of byte strings. A column without lengths is absent.
 func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
+	return c.columnFrom(-1, name, column, rows)
+}
+
+// columnFrom is like `column`, for a column whose lowest length is `least`.
+func (c *checker) columnFrom(least int32, name string, column *simplev1.Column, rows int) cells {
 	c.numbers(name, len(column.GetLengths()), rows)
 	sum := 0
 	for _, n := range column.GetLengths() {
 		sum += max(int(n), 0)
-		if n < -1 {
-			c.fail("the column %s has the length %d, but lengths must be at least -1", name, n)
+		if n < least {
+			c.fail("the column %s has the length %d, but lengths must be at least %d", name, n, least)
 		}
 	}
 	switch {

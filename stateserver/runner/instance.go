@@ -34,6 +34,8 @@ type instance struct {
 	// leftOut identifies the list and map states that were left out of the current call. `reader` reads them on demand.
 	leftOut []rounds.StateOfKey
 	reader  rounds.Effects
+	// inAdvance holds the answer to the next call, if the program has sent it with its answer for the previous step.
+	inAdvance []*simplev1.Answer
 	// The columns are reused from call to call.
 	values, keys, headers, topics, rights, revisions rounds.Column
 	packer                                           packer
@@ -46,12 +48,17 @@ func (f *function) open(at rounds.Place) (rounds.Instance, error) {
 	err := in.call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_OPEN, Open: &simplev1.Open{
 		JobName: at.JobName, SubtaskIndex: uint32(at.Subtask), Parallelism: uint32(at.Parallelism), Attempt: at.Attempt, Chain: at.Chain,
 		OperatorStates: at.OperatorStates, Restored: at.Restored, CustomParallelism: at.CustomParallelism, LocalOutputs: f.localOutputs(at.Receivers),
+		SourceValues: at.FromSource, Prefixes: f.takesPrefixes(),
 	}}, nil)
 	if err != nil {
 		return nil, errors.Join(err, in.Close())
 	}
 	return in, nil
 }
+
+// takesPrefixes reports whether the function's changes may have prefixes (rule S34). A window would keep the values that are built
+// from them, whereas states copy those values.
+func (f *function) takesPrefixes() bool { return !f.folds && !f.accumulates }
 
 // localOutputs returns the outputs whose values the node only passes back to the program, within the same round and attempt (rule
 // S20). `receivers` lists the operators in other subtasks that the chain sends records to.
@@ -79,22 +86,27 @@ func (in *instance) Close() error {
 func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) error {
 	c.Instance, c.Step = in.number, in.step
 	return in.session.call(in.jobID, c, in.read, func(parts []*simplev1.Answer) error {
-		if f := parts[len(parts)-1].GetFailure(); f != nil {
-			if n := c.GetRecords().GetCount(); n > 0 && f.GetRecord() >= n {
-				return in.breaks("S10", errors.New("the failure names a record that the call does not have"))
-			}
-			return &chain.Failure{
-				Row: int(f.GetRecord()), Exception: text(f.GetException()), Message: text(f.GetMessage()), Stack: text(f.GetStack()),
-				NoRetry: f.GetNoRetry(), Unreadable: f.GetUnreadable(),
-			}
-		}
-		for i := 0; take != nil && i < len(parts); i++ {
-			if err := take(parts[i]); err != nil {
-				return err
-			}
-		}
-		return nil
+		return in.takeAll(parts, c.GetRecords().GetCount(), take)
 	})
+}
+
+// takeAll passes each message of the answer to a call of so many records to `take`, unless the answer is a failure.
+func (in *instance) takeAll(parts []*simplev1.Answer, records uint32, take func(*simplev1.Answer) error) error {
+	if f := parts[len(parts)-1].GetFailure(); f != nil {
+		if records > 0 && f.GetRecord() >= records {
+			return in.breaks("S10", errors.New("the failure names a record that the call does not have"))
+		}
+		return &chain.Failure{
+			Row: int(f.GetRecord()), Exception: text(f.GetException()), Message: text(f.GetMessage()), Stack: text(f.GetStack()),
+			NoRetry: f.GetNoRetry(), Unreadable: f.GetUnreadable(),
+		}
+	}
+	for i := 0; take != nil && i < len(parts); i++ {
+		if err := take(parts[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // `read` answers a read request that the program sends in the middle of a call.
@@ -148,6 +160,10 @@ var callKinds = [...]simplev1.CallKind{
 
 // Process implements rounds.Instance.
 func (in *instance) Process(b *rounds.Batch, to rounds.Effects) error {
+	if parts := in.inAdvance; parts != nil {
+		in.inAdvance = nil
+		return in.takeAll(parts, uint32(len(b.Rows)), (&answerReader{instance: in, batch: b, to: to}).take)
+	}
 	defer in.dropLarge()
 	in.packer.reset()
 	c := &simplev1.Call{Kind: callKinds[b.Kind], Argument: uint32(b.Argument), Records: in.records(b), Watermark: b.Watermark, ProcessingTime: b.ProcessingTime, Round: b.Round}
@@ -168,10 +184,20 @@ func (in *instance) Process(b *rounds.Batch, to rounds.Effects) error {
 		return in.call(c, in.sampling(c, b, nil))
 	}
 	a := &answerReader{instance: in, batch: b, to: to}
-	if err := in.call(c, in.sampling(c, b, a.take)); err != nil || !in.emitsOneEach(b) || a.emitted == len(b.Rows) {
+	take := in.sampling(c, b, a.take)
+	if next, ok := b.Next.(*instance); ok && c.Peeks == nil {
+		c.NextInstance, a.next = next.number, next
+	}
+	if err := in.call(c, take); err != nil {
 		return err
 	}
-	return in.notOneEach()
+	if in.emitsOneEach(b) && a.emitted != len(b.Rows) {
+		return in.notOneEach()
+	}
+	if a.ofNext != nil && a.emitted > 0 {
+		a.next.inAdvance = a.ofNext
+	}
+	return nil
 }
 
 // keptBytes is the largest buffer for values that an instance reuses for its next call. A larger buffer is freed.

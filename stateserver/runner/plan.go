@@ -49,6 +49,8 @@ type planner struct {
 	// `outputs` and `uses` are indexed by step, and then by the number of the output.
 	outputs [][]*stream
 	uses    []map[uint32]*use
+	// `functions` holds the functions that have been added, by step.
+	functions map[uint32]*rounds.Function
 	// `folds` lists the steps that windows name as their fold.
 	folds []int
 }
@@ -70,7 +72,7 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 		return refusal{fmt.Errorf("the plan cannot run: %w", err)}
 	}
 	env := job.OnNode(options(x, plan))
-	b := &planner{session: x, plan: plan, env: env, graph: rounds.New(env.Graph)}
+	b := &planner{session: x, plan: plan, env: env, graph: rounds.New(env.Graph), functions: map[uint32]*rounds.Function{}}
 	x.change(func() {
 		x.ready, x.job = env.Ready, env.JobName
 		x.reports = reports{wanted: plan.GetReports(), instances: map[uint32]*probe.Remote{}, log: env.LogLines}

@@ -172,7 +172,11 @@ func (x *session) charge(c *openCall) {
 
 // sizeOf returns the approximate memory size of an answer.
 func sizeOf(a *simplev1.Answer) int {
-	return proto.Size(a) + partBytes*(1+len(a.GetOutputs())+len(a.GetChanges())) + 24*len(a.GetOperatorStates())
+	size := proto.Size(a)
+	for ; a != nil; a = a.GetNext() {
+		size += partBytes*(1+len(a.GetOutputs())+len(a.GetChanges())) + 24*len(a.GetOperatorStates())
+	}
+	return size
 }
 
 // `call` calls the program on behalf of a job, and passes the messages of the answer to `take`. Until the answer is complete,

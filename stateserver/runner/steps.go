@@ -57,7 +57,20 @@ func (b *planner) function(i int, s *simplev1.Step, step rounds.Step, arguments 
 	if err != nil {
 		return nil, err
 	}
+	b.functions[uint32(i)] = fn
+	if b.mayAnswerInAdvance(s) {
+		b.functions[s.GetInputs()[0].GetStep()].Next = fn
+	}
 	return b.graph.Function(step, fn, arguments, slices.Sorted(maps.Keys(b.uses[i]))), nil
+}
+
+// mayAnswerInAdvance reports whether the function of step s alone reads the output of a timestamp assigner, and whether its calls
+// would have nothing but that output's values (rule S33).
+func (b *planner) mayAnswerInAdvance(s *simplev1.Step) bool {
+	in, f := s.GetInputs()[0], s.GetFunction()
+	before, uses := b.functions[in.GetStep()], b.uses[in.GetStep()]
+	isOnlyReader := len(s.GetInputs()) == 1 && !isKeyed(in) && len(uses) == 1 && len(uses[in.GetOutput()].takers) == 1
+	return before != nil && before.AssignsTimestamps && isOnlyReader && proto.Equal(f, &simplev1.Function{FansOut: f.GetFansOut()})
 }
 
 // attach adds a function for the job of another program.

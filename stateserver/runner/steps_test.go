@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,6 +30,7 @@ func TestSteps(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *harness.Cluster){
 		"counter": testCounter, "columns": testKafkaColumns, "kinds": testKindsOfState, "timers": testEventTimers, "windows": testWindows, "joins": testJoins,
 		"partitioning": testPartitioning, "elsewhere": testElsewhere, "large": testLargeState, "clock": testClock, "submitted": testSubmitted,
+		"source values": testSourceValues, "in advance": testAnswersInAdvance,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -48,6 +50,89 @@ func testCounter(t *testing.T, c *harness.Cluster) {
 			p.set(interval, v.interval)
 		}
 		same(t, p.finish(c).lines("print"), want...)
+	}
+}
+
+// testSourceValues drops a record and replaces the others by references. The next step asks for the source's values of some.
+func testSourceValues(t *testing.T, c *harness.Cluster) {
+	withSourceValues := func(job, partitioning string) *program {
+		return newProgram(t, fmt.Sprintf(`job_name: %q steps { given_source {} }
+			steps { uid: "refer" inputs { step: 0 } function {} }
+			steps { uid: "choose" inputs { step: 1 partitioning: PARTITIONING_%s } function {} }
+			steps { uid: "print" inputs { step: 2 partitioning: PARTITIONING_REBALANCE } function { sink: true } }`, job, partitioning), functions{
+			"refer": func(r *record) error {
+				if string(r.value) != "dropped" {
+					r.emit(0, nil, string(r.value[:1]))
+				}
+				return nil
+			},
+			"choose": func(r *record) error {
+				r.emit(0, nil, "own "+string(r.value))
+				if string(r.value) != "b" {
+					lengths := r.emit(0, nil, "").Values.Lengths
+					lengths[len(lengths)-1] = -2
+				}
+				return nil
+			},
+		}).give(0, given{value: "apple"}, given{value: "bean"}, given{value: "dropped"}, given{value: "cherry"}, given{value: "elder"}).set(parallelism, "2")
+	}
+	same(t, withSourceValues("chained", "UNSPECIFIED").finish(c).lines("print"), "apple", "cherry", "elder", "own a", "own b", "own c", "own e")
+	if end := withSourceValues("after-an-edge", "REBALANCE").start(c.Addresses()...)(); !strings.Contains(end.Message, "has the length -2") {
+		t.Errorf("expected a refusal of the length -2 in a chain without a source, got %v", end)
+	}
+}
+
+// inAdvance returns a program whose assigner drops "dropped", and answers for the next step too. That step fails on "bad".
+// `change` may spoil the assigner's answer.
+func inAdvance(t *testing.T, job string, change func(*simplev1.Answer)) *program {
+	p := newProgram(t, fmt.Sprintf(`job_name: %q steps { given_source {} }
+		steps { uid: "assign" inputs { step: 0 } function { assigns_timestamps: true } }
+		steps { uid: "next" inputs { step: 1 } function {} }
+		steps { uid: "show" inputs { step: 2 } function { time: true } }
+		steps { uid: "print" inputs { step: 3 } function { sink: true } }`, job), functions{
+		"next": func(r *record) error {
+			r.emit(0, nil, "called for "+string(r.value))
+			return nil
+		},
+		"show": func(r *record) error {
+			r.emit(0, nil, fmt.Sprintf("%s@%d", r.value, r.time()))
+			return nil
+		},
+	})
+	p.raw = func(uid string, c *simplev1.Call) []*simplev1.Answer {
+		if uid != "assign" || c.NextInstance == 0 {
+			return nil
+		}
+		own, next := &simplev1.Output{Records: &simplev1.Records{}}, &record{answer: &simplev1.Answer{}}
+		for i, value := range cells(c.Records.Values) {
+			if string(value) == "dropped" {
+				continue
+			}
+			next.index = len(own.Causes)
+			next.emit(0, nil, strings.ToUpper(string(value)))
+			if string(value) == "bad" && next.answer.Failure == nil {
+				next.answer.Failure = &simplev1.Failure{Record: uint32(next.index), Message: "bad"}
+			}
+			own.Records.Count++
+			own.Causes, own.Records.Timestamps = append(own.Causes, uint32(i)), append(own.Records.Timestamps, int64(len(value)))
+		}
+		answer := &simplev1.Answer{Outputs: []*simplev1.Output{own}, Next: next.answer}
+		change(answer)
+		return []*simplev1.Answer{answer}
+	}
+	p.give(0, slices.Repeat([]given{{value: "a"}, {value: "dropped"}, {value: "bad"}, {value: "long"}}, 20)...)
+	return p.set("execution.record-errors.action", "skip")
+}
+
+func testAnswersInAdvance(t *testing.T, c *harness.Cluster) {
+	same(t, inAdvance(t, "in-advance", func(*simplev1.Answer) {}).finish(c).lines("print"), slices.Repeat([]string{"A@1", "LONG@4"}, 20)...)
+	for i, change := range []func(*simplev1.Answer){
+		func(a *simplev1.Answer) { a.Outputs[0].Records.Values = columnOf("v") },
+		func(a *simplev1.Answer) { a.Outputs = append(a.Outputs, a.Outputs[0]) },
+	} {
+		if end := inAdvance(t, fmt.Sprint("spoiled-", i), change).start(c.Addresses()...)(); !strings.Contains(end.Message, "rule S33") {
+			t.Errorf("expected answer %d to break rule S33, got %v", i, end)
+		}
 	}
 }
 

@@ -26,6 +26,9 @@ type Function struct {
 	Snapshots, Time, Timers, AssignsTimestamps, Sink, ReadsOnDemand, FansOut bool
 	// Capacity is how many records the function processes concurrently, or 0.
 	Capacity int
+	// Next, if not nil, is the only function that reads this function's output, and has no other input. If both are in one chain,
+	// Next is called right after each call of this function, with all the output of that call.
+	Next *Function
 	// Open creates the instance for an attempt.
 	Open func(Place) (Instance, error)
 }
@@ -41,6 +44,8 @@ type Place struct {
 	OperatorStates [][]byte
 	// CustomParallelism maps each output with a custom partitioner to the parallelism of its consumer.
 	CustomParallelism map[uint32]uint32
+	// FromSource is set if the chain begins at a source.
+	FromSource bool
 	// Receivers are the uids of the operators that the chain sends records to, in other subtasks.
 	Receivers []string
 	// Probe receives the program's reports about the operator. It is nil for a source.
@@ -94,6 +99,10 @@ type Batch struct {
 	Watermark, ProcessingTime int64
 	// MayPostpone allows the function to skip records that must wait for a timer that was set in this call.
 	MayPostpone bool
+	// SourceValue returns the value of the source's record that caused a row. It is nil unless records of a source caused the rows.
+	SourceValue func(row int) []byte
+	// Next is the instance of Function.Next, or nil if this chain has none.
+	Next Instance
 }
 
 // Effects receives the changes and the output of a call. The caller has checked that indexes are in range, and that lists and maps

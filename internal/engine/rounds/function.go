@@ -54,6 +54,11 @@ type remoteFunction struct {
 	postponed bool
 	// releasedAtOnce is how many records of a key are released into the next call.
 	releasedAtOnce int
+	// sourceValue is Batch.SourceValue for rounds of records.
+	sourceValue func(row int) []byte
+	// `queue` is the queue of the last argument. `next` stands for Function.Next, and is nil unless this chain has that function.
+	queue *queue
+	next  *remoteFunction
 }
 
 // `input` holds rows for a function. Each row has a time, a label, and the record or timer of the round that caused the row.
@@ -112,6 +117,10 @@ func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed boo
 	c.ceiling, c.releasedAtOnce = chain.EndOfTime, 1
 	where := placeOf(c.op)
 	where.CustomParallelism = chain.CustomParallelism(b.Runtime, outputs)
+	where.FromSource = len(b.Runtime.Inputs()) == 0
+	if where.FromSource {
+		c.sourceValue = func(row int) []byte { return c.task.Run.Value(c.causes[row]) }
+	}
 	for _, e := range b.Runtime.Outputs() {
 		where.Receivers = append(where.Receivers, e.GetOperatorUid())
 	}
@@ -141,6 +150,9 @@ func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed boo
 		if c.outputs[i], err = o.Connect(b, true); err != nil {
 			return nil, err
 		}
+	}
+	if next, chained := b.Shared[fn.Next].(*remoteFunction); chained {
+		c.next, c.batch.Next = next, next.instance
 	}
 	return c, c.keepTime(b, n)
 }
@@ -183,10 +195,11 @@ func (c *remoteFunction) argument(b *chain.Builder, argument int, keyed bool) fu
 	if c.fn.Sink {
 		return c.sink(b)
 	}
-	return newQueue(c.op, func(q *queue) error {
+	c.queue = newQueue(c.op, func(q *queue) error {
 		c.batch.Kind, c.batch.Argument, c.batch.Keyed = Records, argument, keyed
 		return c.callAll(input{q.values, q.causes, q.times, q.labels})
-	}).add
+	})
+	return c.queue.add
 }
 
 // callTimers passes due timers to the function. Each timer belongs to a different key.
@@ -251,6 +264,10 @@ func (c *remoteFunction) call() error {
 		b.Watermark, b.ProcessingTime = c.watermark(), c.op.Runtime.ProcessingTime()
 	}
 	b.Round, b.MayPostpone = c.task.rounds, c.mayPostpone()
+	b.SourceValue = nil
+	if c.task.timers == nil {
+		b.SourceValue = c.sourceValue
+	}
 	err := c.instance.Process(b, c)
 	if thrown, ok := errors.AsType[*chain.Failure](err); ok && c.task.failed == nil && c.op.Runtime.Err() == nil { // otherwise the failure belongs to another function
 		c.enter(thrown.Row)
@@ -258,6 +275,9 @@ func (c *remoteFunction) call() error {
 	}
 	if err != nil {
 		return c.task.breaks(err)
+	}
+	if c.next != nil {
+		return c.task.drainAside(c.next.queue)
 	}
 	return nil
 }

@@ -729,7 +729,7 @@ class Records(_message.Message):
     def __init__(self, count: _Optional[int] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., timestamps: _Optional[_Iterable[int]] = ..., headers: _Optional[_Union[Column, _Mapping]] = ..., topics: _Optional[_Union[Column, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., offsets: _Optional[_Iterable[int]] = ..., window_starts: _Optional[_Iterable[int]] = ..., window_ends: _Optional[_Iterable[int]] = ..., rights: _Optional[_Union[Column, _Mapping]] = ..., revisions: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out", "poll", "peeks", "may_postpone")
+    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out", "poll", "peeks", "may_postpone", "next_instance")
     class PeeksEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -756,6 +756,7 @@ class Call(_message.Message):
     POLL_FIELD_NUMBER: _ClassVar[int]
     PEEKS_FIELD_NUMBER: _ClassVar[int]
     MAY_POSTPONE_FIELD_NUMBER: _ClassVar[int]
+    NEXT_INSTANCE_FIELD_NUMBER: _ClassVar[int]
     id: int
     kind: CallKind
     instance: int
@@ -775,7 +776,8 @@ class Call(_message.Message):
     poll: Poll
     peeks: _containers.ScalarMap[str, int]
     may_postpone: bool
-    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ..., poll: _Optional[_Union[Poll, _Mapping]] = ..., peeks: _Optional[_Mapping[str, int]] = ..., may_postpone: _Optional[bool] = ...) -> None: ...
+    next_instance: int
+    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ..., poll: _Optional[_Union[Poll, _Mapping]] = ..., peeks: _Optional[_Mapping[str, int]] = ..., may_postpone: _Optional[bool] = ..., next_instance: _Optional[int] = ...) -> None: ...
 
 class Poll(_message.Message):
     __slots__ = ("split", "cursor", "limit")
@@ -820,7 +822,7 @@ class Found(_message.Message):
     def __init__(self, instance: _Optional[int] = ..., value: _Optional[bytes] = ..., whole: _Optional[bool] = ..., error: _Optional[str] = ...) -> None: ...
 
 class Open(_message.Message):
-    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism", "local_outputs", "chain")
+    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism", "local_outputs", "chain", "source_values", "prefixes")
     class CustomParallelismEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -837,6 +839,8 @@ class Open(_message.Message):
     CUSTOM_PARALLELISM_FIELD_NUMBER: _ClassVar[int]
     LOCAL_OUTPUTS_FIELD_NUMBER: _ClassVar[int]
     CHAIN_FIELD_NUMBER: _ClassVar[int]
+    SOURCE_VALUES_FIELD_NUMBER: _ClassVar[int]
+    PREFIXES_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     subtask_index: int
     parallelism: int
@@ -846,10 +850,12 @@ class Open(_message.Message):
     custom_parallelism: _containers.ScalarMap[int, int]
     local_outputs: _containers.RepeatedScalarFieldContainer[int]
     chain: int
-    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ...) -> None: ...
+    source_values: bool
+    prefixes: bool
+    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ..., source_values: _Optional[bool] = ..., prefixes: _Optional[bool] = ...) -> None: ...
 
 class Answer(_message.Message):
-    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read", "splits", "polled", "samples", "postponed")
+    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read", "splits", "polled", "samples", "postponed", "next")
     ID_FIELD_NUMBER: _ClassVar[int]
     OUTPUTS_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
@@ -862,6 +868,7 @@ class Answer(_message.Message):
     POLLED_FIELD_NUMBER: _ClassVar[int]
     SAMPLES_FIELD_NUMBER: _ClassVar[int]
     POSTPONED_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
     id: int
     outputs: _containers.RepeatedCompositeFieldContainer[Output]
     changes: _containers.RepeatedCompositeFieldContainer[Changes]
@@ -874,7 +881,8 @@ class Answer(_message.Message):
     polled: Polled
     samples: _containers.RepeatedCompositeFieldContainer[Sample]
     postponed: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ..., read: _Optional[_Union[Read, _Mapping]] = ..., splits: _Optional[_Iterable[str]] = ..., polled: _Optional[_Union[Polled, _Mapping]] = ..., samples: _Optional[_Iterable[_Union[Sample, _Mapping]]] = ..., postponed: _Optional[_Iterable[int]] = ...) -> None: ...
+    next: Answer
+    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ..., read: _Optional[_Union[Read, _Mapping]] = ..., splits: _Optional[_Iterable[str]] = ..., polled: _Optional[_Union[Polled, _Mapping]] = ..., samples: _Optional[_Iterable[_Union[Sample, _Mapping]]] = ..., postponed: _Optional[_Iterable[int]] = ..., next: _Optional[_Union[Answer, _Mapping]] = ...) -> None: ...
 
 class Output(_message.Message):
     __slots__ = ("output", "records", "causes")
@@ -887,18 +895,22 @@ class Output(_message.Message):
     def __init__(self, output: _Optional[int] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., causes: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class Changes(_message.Message):
-    __slots__ = ("state", "key_indexes", "operations", "values", "map_keys")
+    __slots__ = ("state", "key_indexes", "operations", "values", "map_keys", "prefix_lengths", "prefix_records")
     STATE_FIELD_NUMBER: _ClassVar[int]
     KEY_INDEXES_FIELD_NUMBER: _ClassVar[int]
     OPERATIONS_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
     MAP_KEYS_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_LENGTHS_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_RECORDS_FIELD_NUMBER: _ClassVar[int]
     state: int
     key_indexes: _containers.RepeatedScalarFieldContainer[int]
     operations: _containers.RepeatedScalarFieldContainer[Operation]
     values: Column
     map_keys: Column
-    def __init__(self, state: _Optional[int] = ..., key_indexes: _Optional[_Iterable[int]] = ..., operations: _Optional[_Iterable[_Union[Operation, str]]] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., map_keys: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
+    prefix_lengths: _containers.RepeatedScalarFieldContainer[int]
+    prefix_records: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, state: _Optional[int] = ..., key_indexes: _Optional[_Iterable[int]] = ..., operations: _Optional[_Iterable[_Union[Operation, str]]] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., map_keys: _Optional[_Union[Column, _Mapping]] = ..., prefix_lengths: _Optional[_Iterable[int]] = ..., prefix_records: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class Timers(_message.Message):
     __slots__ = ("key_indexes", "times", "operations", "names")

@@ -447,6 +447,7 @@ export interface Call {
   poll: Poll | undefined;
   peeks: { [key: string]: number };
   mayPostpone: boolean;
+  nextInstance: number;
 }
 
 export interface Call_PeeksEntry {
@@ -489,6 +490,8 @@ export interface Open {
   customParallelism: { [key: number]: number };
   localOutputs: number[];
   chain: bigint;
+  sourceValues: boolean;
+  prefixes: boolean;
 }
 
 export interface Open_CustomParallelismEntry {
@@ -509,6 +512,7 @@ export interface Answer {
   polled: Polled | undefined;
   samples: Sample[];
   postponed: number[];
+  next: Answer | undefined;
 }
 
 export interface Output {
@@ -523,6 +527,8 @@ export interface Changes {
   operations: Operation[];
   values: Column | undefined;
   mapKeys: Column | undefined;
+  prefixLengths: number[];
+  prefixRecords: number[];
 }
 
 export interface Timers {
@@ -5680,6 +5686,7 @@ function createBaseCall(): Call {
     poll: undefined,
     peeks: {},
     mayPostpone: false,
+    nextInstance: 0,
   };
 }
 
@@ -5764,6 +5771,9 @@ export const Call: MessageFns<Call> = {
     });
     if (message.mayPostpone !== false) {
       writer.uint32(152).bool(message.mayPostpone);
+    }
+    if (message.nextInstance !== 0) {
+      writer.uint32(160).uint32(message.nextInstance);
     }
     return writer;
   },
@@ -5956,6 +5966,14 @@ export const Call: MessageFns<Call> = {
             message.mayPostpone = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.nextInstance = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6006,6 +6024,7 @@ export const Call: MessageFns<Call> = {
       {},
     );
     message.mayPostpone = object.mayPostpone ?? false;
+    message.nextInstance = object.nextInstance ?? 0;
     return message;
   },
 };
@@ -6419,6 +6438,8 @@ function createBaseOpen(): Open {
     customParallelism: {},
     localOutputs: [],
     chain: 0n,
+    sourceValues: false,
+    prefixes: false,
   };
 }
 
@@ -6460,6 +6481,12 @@ export const Open: MessageFns<Open> = {
         throw new globalThis.Error("value provided for field message.chain of type uint64 too large");
       }
       writer.uint32(72).uint64(message.chain);
+    }
+    if (message.sourceValues !== false) {
+      writer.uint32(80).bool(message.sourceValues);
+    }
+    if (message.prefixes !== false) {
+      writer.uint32(88).bool(message.prefixes);
     }
     return writer;
   },
@@ -6562,6 +6589,22 @@ export const Open: MessageFns<Open> = {
             message.chain = reader.uint64() as bigint;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.sourceValues = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.prefixes = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6594,6 +6637,8 @@ export const Open: MessageFns<Open> = {
       }, {});
     message.localOutputs = object.localOutputs?.map((e) => e) || [];
     message.chain = (object.chain !== undefined && object.chain !== null) ? BigInt(object.chain) : 0n;
+    message.sourceValues = object.sourceValues ?? false;
+    message.prefixes = object.prefixes ?? false;
     return message;
   },
 };
@@ -6679,6 +6724,7 @@ function createBaseAnswer(): Answer {
     polled: undefined,
     samples: [],
     postponed: [],
+    next: undefined,
   };
 }
 
@@ -6726,6 +6772,9 @@ export const Answer: MessageFns<Answer> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.next !== undefined) {
+      Answer.encode(message.next, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -6849,6 +6898,14 @@ export const Answer: MessageFns<Answer> = {
 
             break;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.next = Answer.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6884,6 +6941,7 @@ export const Answer: MessageFns<Answer> = {
       : undefined;
     message.samples = object.samples?.map((e) => Sample.fromPartial(e)) || [];
     message.postponed = object.postponed?.map((e) => e) || [];
+    message.next = (object.next !== undefined && object.next !== null) ? Answer.fromPartial(object.next) : undefined;
     return message;
   },
 };
@@ -6984,7 +7042,15 @@ export const Output: MessageFns<Output> = {
 };
 
 function createBaseChanges(): Changes {
-  return { state: 0, keyIndexes: [], operations: [], values: undefined, mapKeys: undefined };
+  return {
+    state: 0,
+    keyIndexes: [],
+    operations: [],
+    values: undefined,
+    mapKeys: undefined,
+    prefixLengths: [],
+    prefixRecords: [],
+  };
 }
 
 export const Changes: MessageFns<Changes> = {
@@ -7011,6 +7077,20 @@ export const Changes: MessageFns<Changes> = {
     }
     if (message.mapKeys !== undefined) {
       Column.encode(message.mapKeys, writer.uint32(42).fork()).join();
+    }
+    if (message.prefixLengths.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.prefixLengths) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.prefixRecords.length !== 0) {
+      writer.uint32(58).fork();
+      for (const v of message.prefixRecords) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -7088,6 +7168,42 @@ export const Changes: MessageFns<Changes> = {
             message.mapKeys = Column.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag === 48) {
+              message.prefixLengths.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.prefixLengths.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 7: {
+            if (tag === 56) {
+              message.prefixRecords.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 58) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.prefixRecords.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7114,6 +7230,8 @@ export const Changes: MessageFns<Changes> = {
     message.mapKeys = (object.mapKeys !== undefined && object.mapKeys !== null)
       ? Column.fromPartial(object.mapKeys)
       : undefined;
+    message.prefixLengths = object.prefixLengths?.map((e) => e) || [];
+    message.prefixRecords = object.prefixRecords?.map((e) => e) || [];
     return message;
   },
 };

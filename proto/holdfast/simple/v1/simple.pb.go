@@ -3658,7 +3658,7 @@ type Column struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The bytes of all rows, concatenated.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
-	// -1: null.
+	// -1: null. -2, only in the values of an Output, with Open.source_values: the value of the source's record (S20).
 	Lengths       []int32 `protobuf:"zigzag32,2,rep,packed,name=lengths,proto3" json:"lengths,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3889,7 +3889,9 @@ type Call struct {
 	// By FunctionReport.name: how many of the values that the function emits in this call are wanted in Answer.samples.
 	Peeks map[string]uint32 `protobuf:"bytes,18,rep,name=peeks,proto3" json:"peeks,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// For keyed records: the program may postpone the records that come after a timer which it sets in this call (S11).
-	MayPostpone   bool `protobuf:"varint,19,opt,name=may_postpone,json=mayPostpone,proto3" json:"may_postpone,omitempty"`
+	MayPostpone bool `protobuf:"varint,19,opt,name=may_postpone,json=mayPostpone,proto3" json:"may_postpone,omitempty"`
+	// If not 0, this instance gets all of the call's output in the next call, which the program may answer in advance (S33).
+	NextInstance  uint32 `protobuf:"varint,20,opt,name=next_instance,json=nextInstance,proto3" json:"next_instance,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4055,6 +4057,13 @@ func (x *Call) GetMayPostpone() bool {
 		return x.MayPostpone
 	}
 	return false
+}
+
+func (x *Call) GetNextInstance() uint32 {
+	if x != nil {
+		return x.NextInstance
+	}
+	return 0
 }
 
 // Poll asks a ProgramSource for the next records of a split.
@@ -4339,7 +4348,11 @@ type Open struct {
 	LocalOutputs []uint32 `protobuf:"varint,8,rep,packed,name=local_outputs,json=localOutputs,proto3" json:"local_outputs,omitempty"`
 	// An id shared by all instances of one attempt of one subtask, and by no other instances of the stream. Together,
 	// these instances have at most one open call. Nodes of earlier releases send 0.
-	Chain         uint64 `protobuf:"varint,9,opt,name=chain,proto3" json:"chain,omitempty"`
+	Chain uint64 `protobuf:"varint,9,opt,name=chain,proto3" json:"chain,omitempty"`
+	// The chain begins at a source, so the program may emit the value of a source's record without sending it back (S20).
+	SourceValues bool `protobuf:"varint,10,opt,name=source_values,json=sourceValues,proto3" json:"source_values,omitempty"`
+	// The program may use Changes.prefix_lengths (S34).
+	Prefixes      bool `protobuf:"varint,11,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4437,6 +4450,20 @@ func (x *Open) GetChain() uint64 {
 	return 0
 }
 
+func (x *Open) GetSourceValues() bool {
+	if x != nil {
+		return x.SourceValues
+	}
+	return false
+}
+
+func (x *Open) GetPrefixes() bool {
+	if x != nil {
+		return x.Prefixes
+	}
+	return false
+}
+
 // Answer is the result of a call. An answer with only its id is valid for every kind of call.
 type Answer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4461,7 +4488,9 @@ type Answer struct {
 	// See Call.peeks.
 	Samples []*Sample `protobuf:"bytes,11,rep,name=samples,proto3" json:"samples,omitempty"`
 	// With Call.may_postpone, in the last message: the indexes of the postponed records, in ascending order.
-	Postponed     []uint32 `protobuf:"varint,12,rep,packed,name=postponed,proto3" json:"postponed,omitempty"`
+	Postponed []uint32 `protobuf:"varint,12,rep,packed,name=postponed,proto3" json:"postponed,omitempty"`
+	// A message of the answer of Call.next_instance. If any message has one, the last message must have one (S33).
+	Next          *Answer `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4580,6 +4609,13 @@ func (x *Answer) GetPostponed() []uint32 {
 	return nil
 }
 
+func (x *Answer) GetNext() *Answer {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
 // Output holds records that a function emits.
 type Output struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4655,8 +4691,12 @@ type Changes struct {
 	// If empty, all operations are SET.
 	Operations []Operation `protobuf:"varint,3,rep,packed,name=operations,proto3,enum=holdfast.simple.v1.Operation" json:"operations,omitempty"`
 	// Cells that a row's operation does not use are ignored. A column that no row uses may be absent.
-	Values        *Column `protobuf:"bytes,4,opt,name=values,proto3" json:"values,omitempty"`
-	MapKeys       *Column `protobuf:"bytes,5,opt,name=map_keys,json=mapKeys,proto3" json:"map_keys,omitempty"`
+	Values  *Column `protobuf:"bytes,4,opt,name=values,proto3" json:"values,omitempty"`
+	MapKeys *Column `protobuf:"bytes,5,opt,name=map_keys,json=mapKeys,proto3" json:"map_keys,omitempty"`
+	// With Open.prefixes: each value begins with this many bytes of the value of the call's record with that index, and its cell has
+	// only the rest (S34). Both are empty, or have a number for each row.
+	PrefixLengths []uint32 `protobuf:"varint,6,rep,packed,name=prefix_lengths,json=prefixLengths,proto3" json:"prefix_lengths,omitempty"`
+	PrefixRecords []uint32 `protobuf:"varint,7,rep,packed,name=prefix_records,json=prefixRecords,proto3" json:"prefix_records,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4722,6 +4762,20 @@ func (x *Changes) GetValues() *Column {
 func (x *Changes) GetMapKeys() *Column {
 	if x != nil {
 		return x.MapKeys
+	}
+	return nil
+}
+
+func (x *Changes) GetPrefixLengths() []uint32 {
+	if x != nil {
+		return x.PrefixLengths
+	}
+	return nil
+}
+
+func (x *Changes) GetPrefixRecords() []uint32 {
+	if x != nil {
+		return x.PrefixRecords
 	}
 	return nil
 }
@@ -5642,7 +5696,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	" \x03(\x03R\n" +
 	"windowEnds\x122\n" +
 	"\x06rights\x18\v \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06rights\x128\n" +
-	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\x98\x06\n" +
+	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xbd\x06\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x120\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1c.holdfast.simple.v1.CallKindR\x04kind\x12\x1a\n" +
@@ -5664,7 +5718,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\bleft_out\x18\x10 \x03(\v2\x18.holdfast.simple.v1.ReadR\aleftOut\x12,\n" +
 	"\x04poll\x18\x11 \x01(\v2\x18.holdfast.simple.v1.PollR\x04poll\x129\n" +
 	"\x05peeks\x18\x12 \x03(\v2#.holdfast.simple.v1.Call.PeeksEntryR\x05peeks\x12!\n" +
-	"\fmay_postpone\x18\x13 \x01(\bR\vmayPostpone\x1a8\n" +
+	"\fmay_postpone\x18\x13 \x01(\bR\vmayPostpone\x12#\n" +
+	"\rnext_instance\x18\x14 \x01(\rR\fnextInstance\x1a8\n" +
 	"\n" +
 	"PeeksEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -5688,7 +5743,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01\x12\x14\n" +
 	"\x05whole\x18\x03 \x01(\bR\x05whole\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05errorB\b\n" +
-	"\x06_value\"\xa8\x03\n" +
+	"\x06_value\"\xe9\x03\n" +
 	"\x04Open\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12#\n" +
 	"\rsubtask_index\x18\x02 \x01(\rR\fsubtaskIndex\x12 \n" +
@@ -5698,10 +5753,13 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\brestored\x18\x06 \x01(\bR\brestored\x12^\n" +
 	"\x12custom_parallelism\x18\a \x03(\v2/.holdfast.simple.v1.Open.CustomParallelismEntryR\x11customParallelism\x12#\n" +
 	"\rlocal_outputs\x18\b \x03(\rR\flocalOutputs\x12\x14\n" +
-	"\x05chain\x18\t \x01(\x04R\x05chain\x1aD\n" +
+	"\x05chain\x18\t \x01(\x04R\x05chain\x12#\n" +
+	"\rsource_values\x18\n" +
+	" \x01(\bR\fsourceValues\x12\x1a\n" +
+	"\bprefixes\x18\v \x01(\bR\bprefixes\x1aD\n" +
 	"\x16CustomParallelismEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xfb\x03\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xab\x04\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x124\n" +
 	"\aoutputs\x18\x02 \x03(\v2\x1a.holdfast.simple.v1.OutputR\aoutputs\x125\n" +
@@ -5715,11 +5773,12 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x06polled\x18\n" +
 	" \x01(\v2\x1a.holdfast.simple.v1.PolledR\x06polled\x124\n" +
 	"\asamples\x18\v \x03(\v2\x1a.holdfast.simple.v1.SampleR\asamples\x12\x1c\n" +
-	"\tpostponed\x18\f \x03(\rR\tpostponed\"o\n" +
+	"\tpostponed\x18\f \x03(\rR\tpostponed\x12.\n" +
+	"\x04next\x18\r \x01(\v2\x1a.holdfast.simple.v1.AnswerR\x04next\"o\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06output\x18\x01 \x01(\rR\x06output\x125\n" +
 	"\arecords\x18\x02 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords\x12\x16\n" +
-	"\x06causes\x18\x03 \x03(\rR\x06causes\"\xea\x01\n" +
+	"\x06causes\x18\x03 \x03(\rR\x06causes\"\xb8\x02\n" +
 	"\aChanges\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x1f\n" +
 	"\vkey_indexes\x18\x02 \x03(\rR\n" +
@@ -5728,7 +5787,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"operations\x18\x03 \x03(\x0e2\x1d.holdfast.simple.v1.OperationR\n" +
 	"operations\x122\n" +
 	"\x06values\x18\x04 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06values\x125\n" +
-	"\bmap_keys\x18\x05 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\amapKeys\"\xb5\x01\n" +
+	"\bmap_keys\x18\x05 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\amapKeys\x12%\n" +
+	"\x0eprefix_lengths\x18\x06 \x03(\rR\rprefixLengths\x12%\n" +
+	"\x0eprefix_records\x18\a \x03(\rR\rprefixRecords\"\xb5\x01\n" +
 	"\x06Timers\x12\x1f\n" +
 	"\vkey_indexes\x18\x01 \x03(\rR\n" +
 	"keyIndexes\x12\x14\n" +
@@ -6012,27 +6073,28 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	46, // 80: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
 	45, // 81: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
 	17, // 82: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
-	42, // 83: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	5,  // 84: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	41, // 85: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	41, // 86: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	6,  // 87: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	41, // 88: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	55, // 89: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
-	42, // 90: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
-	34, // 91: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
-	59, // 92: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
-	7,  // 93: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	54, // 94: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
-	57, // 95: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
-	8,  // 96: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	56, // 97: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
-	58, // 98: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
-	96, // [96:99] is the sub-list for method output_type
-	93, // [93:96] is the sub-list for method input_type
-	93, // [93:93] is the sub-list for extension type_name
-	93, // [93:93] is the sub-list for extension extendee
-	0,  // [0:93] is the sub-list for field type_name
+	49, // 83: holdfast.simple.v1.Answer.next:type_name -> holdfast.simple.v1.Answer
+	42, // 84: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	5,  // 85: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	41, // 86: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	41, // 87: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	6,  // 88: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	41, // 89: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	55, // 90: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
+	42, // 91: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
+	34, // 92: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
+	59, // 93: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
+	7,  // 94: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	54, // 95: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	57, // 96: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
+	8,  // 97: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	56, // 98: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	58, // 99: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
+	97, // [97:100] is the sub-list for method output_type
+	94, // [94:97] is the sub-list for method input_type
+	94, // [94:94] is the sub-list for extension type_name
+	94, // [94:94] is the sub-list for extension extendee
+	0,  // [0:94] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }

@@ -479,6 +479,37 @@ public  final class Answer extends
   private void clearPostponed() {
     postponed_ = emptyIntList();
   }
+  public static final int NEXT_FIELD_NUMBER = 13;
+  private io.holdfast.simple.v1.Answer next_;
+  @java.lang.Override
+  public boolean hasNext() {
+    return ((bitField0_ & 0x00000010) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Answer getNext() {
+    return next_ == null ? io.holdfast.simple.v1.Answer.getDefaultInstance() : next_;
+  }
+  private void setNext(io.holdfast.simple.v1.Answer value) {
+    java.util.Objects.requireNonNull(value);
+    next_ = value;
+    bitField0_ |= 0x00000010;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergeNext(io.holdfast.simple.v1.Answer value) {
+    java.util.Objects.requireNonNull(value);
+    if (next_ != null &&
+        next_ != io.holdfast.simple.v1.Answer.getDefaultInstance()) {
+      next_ =
+        io.holdfast.simple.v1.Answer.newBuilder(next_).mergeFrom(value).buildPartial();
+    } else {
+      next_ = value;
+    }
+    bitField0_ |= 0x00000010;
+  }
+  private void clearNext() {
+    next_ = null;
+    bitField0_ = (bitField0_ & ~0x00000010);
+  }
   public static io.holdfast.simple.v1.Answer parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -1034,6 +1065,34 @@ public  final class Answer extends
       instance.clearPostponed();
       return this;
     }
+    @java.lang.Override
+    public boolean hasNext() {
+      return instance.hasNext();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Answer getNext() {
+      return instance.getNext();
+    }
+    public Builder setNext(io.holdfast.simple.v1.Answer value) {
+      copyOnWrite();
+      instance.setNext(value);
+      return this;
+      }
+    public Builder setNext(
+        io.holdfast.simple.v1.Answer.Builder builderForValue) {
+      copyOnWrite();
+      instance.setNext(builderForValue.build());
+      return this;
+    }
+    public Builder mergeNext(io.holdfast.simple.v1.Answer value) {
+      copyOnWrite();
+      instance.mergeNext(value);
+      return this;
+    }
+    public Builder clearNext() {  copyOnWrite();
+      instance.clearNext();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1065,11 +1124,12 @@ public  final class Answer extends
             "samples_",
             io.holdfast.simple.v1.Sample.class,
             "postponed_",
+            "next_",
           };
           java.lang.String info =
-              "\u0000\f\u0000\u0001\u0001\f\f\u0000\u0006\u0000\u0001\u0003\u0002\u001b\u0003\u001b" +
+              "\u0000\r\u0000\u0001\u0001\r\r\u0000\u0006\u0000\u0001\u0003\u0002\u001b\u0003\u001b" +
               "\u0004\u1009\u0000\u0005\u001c\u0006\u1009\u0001\u0007\u0007\b\u1009\u0002\t\u021a" +
-              "\n\u1009\u0003\u000b\u001b\f+";
+              "\n\u1009\u0003\u000b\u001b\f+\r\u1009\u0004";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -40,4 +40,6 @@ public interface AnswerOrBuilder extends
   java.util.List<java.lang.Integer> getPostponedList();
   int getPostponedCount();
   int getPostponed(int index);
+  boolean hasNext();
+  io.holdfast.simple.v1.Answer getNext();
 }

@@ -538,6 +538,18 @@ public  final class Call extends
   private void clearMayPostpone() {
     mayPostpone_ = false;
   }
+  public static final int NEXT_INSTANCE_FIELD_NUMBER = 20;
+  private int nextInstance_;
+  @java.lang.Override
+  public int getNextInstance() {
+    return nextInstance_;
+  }
+  private void setNextInstance(int value) {
+    nextInstance_ = value;
+  }
+  private void clearNextInstance() {
+    nextInstance_ = 0;
+  }
   public static io.holdfast.simple.v1.Call parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -1169,6 +1181,20 @@ public  final class Call extends
       instance.clearMayPostpone();
       return this;
     }
+    @java.lang.Override
+    public int getNextInstance() {
+      return instance.getNextInstance();
+    }
+    public Builder setNextInstance(int value) {
+      copyOnWrite();
+      instance.setNextInstance(value);
+      return this;
+    }
+    public Builder clearNextInstance() {
+      copyOnWrite();
+      instance.clearNextInstance();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1207,12 +1233,13 @@ public  final class Call extends
             "peeks_",
             PeeksDefaultEntryHolder.defaultEntry,
             "mayPostpone_",
+            "nextInstance_",
           };
           java.lang.String info =
-              "\u0000\u0013\u0000\u0001\u0001\u0013\u0013\u0001\u0004\u0000\u0001\u0003\u0002\f" +
+              "\u0000\u0014\u0000\u0001\u0001\u0014\u0014\u0001\u0004\u0000\u0001\u0003\u0002\f" +
               "\u0003\u000b\u0004\u000b\u0005\u1009\u0000\u0006\u1009\u0001\u0007\u000b\b\u1009" +
               "\u0002\t+\n\u001b\u000b\u0002\f\u0002\r\u0003\u000e\u0003\u000f+\u0010\u001b\u0011" +
-              "\u1009\u0003\u00122\u0013\u0007";
+              "\u1009\u0003\u00122\u0013\u0007\u0014\u000b";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -52,4 +52,5 @@ public interface CallOrBuilder extends
   int getPeeksOrThrow(
       java.lang.String key);
   boolean getMayPostpone();
+  int getNextInstance();
 }

@@ -11,6 +11,8 @@ public  final class Changes extends
   private Changes() {
     keyIndexes_ = emptyIntList();
     operations_ = emptyIntList();
+    prefixLengths_ = emptyIntList();
+    prefixRecords_ = emptyIntList();
   }
   private int bitField0_;
   public static final int STATE_FIELD_NUMBER = 1;
@@ -207,6 +209,88 @@ public  final class Changes extends
   private void clearMapKeys() {
     mapKeys_ = null;
     bitField0_ = (bitField0_ & ~0x00000002);
+  }
+  public static final int PREFIX_LENGTHS_FIELD_NUMBER = 6;
+  private com.google.protobuf.Internal.IntList prefixLengths_;
+  @java.lang.Override
+  public java.util.List<java.lang.Integer>
+      getPrefixLengthsList() {
+    return prefixLengths_;
+  }
+  @java.lang.Override
+  public int getPrefixLengthsCount() {
+    return prefixLengths_.size();
+  }
+  @java.lang.Override
+  public int getPrefixLengths(int index) {
+    return prefixLengths_.getInt(index);
+  }
+  private int prefixLengthsMemoizedSerializedSize = -1;
+  private void ensurePrefixLengthsIsMutable() {
+    com.google.protobuf.Internal.IntList tmp = prefixLengths_;
+    if (!tmp.isModifiable()) {
+      prefixLengths_ =
+          com.google.protobuf.GeneratedMessageLite.mutableCopy(tmp);
+     }
+  }
+  private void setPrefixLengths(
+      int index, int value) {
+    ensurePrefixLengthsIsMutable();
+    prefixLengths_.setInt(index, value);
+  }
+  private void addPrefixLengths(int value) {
+    ensurePrefixLengthsIsMutable();
+    prefixLengths_.addInt(value);
+  }
+  private void addAllPrefixLengths(
+      java.lang.Iterable<? extends java.lang.Integer> values) {
+    ensurePrefixLengthsIsMutable();
+    com.google.protobuf.AbstractMessageLite.addAll(
+        values, prefixLengths_);
+  }
+  private void clearPrefixLengths() {
+    prefixLengths_ = emptyIntList();
+  }
+  public static final int PREFIX_RECORDS_FIELD_NUMBER = 7;
+  private com.google.protobuf.Internal.IntList prefixRecords_;
+  @java.lang.Override
+  public java.util.List<java.lang.Integer>
+      getPrefixRecordsList() {
+    return prefixRecords_;
+  }
+  @java.lang.Override
+  public int getPrefixRecordsCount() {
+    return prefixRecords_.size();
+  }
+  @java.lang.Override
+  public int getPrefixRecords(int index) {
+    return prefixRecords_.getInt(index);
+  }
+  private int prefixRecordsMemoizedSerializedSize = -1;
+  private void ensurePrefixRecordsIsMutable() {
+    com.google.protobuf.Internal.IntList tmp = prefixRecords_;
+    if (!tmp.isModifiable()) {
+      prefixRecords_ =
+          com.google.protobuf.GeneratedMessageLite.mutableCopy(tmp);
+     }
+  }
+  private void setPrefixRecords(
+      int index, int value) {
+    ensurePrefixRecordsIsMutable();
+    prefixRecords_.setInt(index, value);
+  }
+  private void addPrefixRecords(int value) {
+    ensurePrefixRecordsIsMutable();
+    prefixRecords_.addInt(value);
+  }
+  private void addAllPrefixRecords(
+      java.lang.Iterable<? extends java.lang.Integer> values) {
+    ensurePrefixRecordsIsMutable();
+    com.google.protobuf.AbstractMessageLite.addAll(
+        values, prefixRecords_);
+  }
+  private void clearPrefixRecords() {
+    prefixRecords_ = emptyIntList();
   }
   public static io.holdfast.simple.v1.Changes parseFrom(
       java.nio.ByteBuffer data)
@@ -461,6 +545,78 @@ public  final class Changes extends
       instance.clearMapKeys();
       return this;
     }
+    @java.lang.Override
+    public java.util.List<java.lang.Integer>
+        getPrefixLengthsList() {
+      return java.util.Collections.unmodifiableList(
+          instance.getPrefixLengthsList());
+    }
+    @java.lang.Override
+    public int getPrefixLengthsCount() {
+      return instance.getPrefixLengthsCount();
+    }
+    @java.lang.Override
+    public int getPrefixLengths(int index) {
+      return instance.getPrefixLengths(index);
+    }
+    public Builder setPrefixLengths(
+        int index, int value) {
+      copyOnWrite();
+      instance.setPrefixLengths(index, value);
+      return this;
+    }
+    public Builder addPrefixLengths(int value) {
+      copyOnWrite();
+      instance.addPrefixLengths(value);
+      return this;
+    }
+    public Builder addAllPrefixLengths(
+        java.lang.Iterable<? extends java.lang.Integer> values) {
+      copyOnWrite();
+      instance.addAllPrefixLengths(values);
+      return this;
+    }
+    public Builder clearPrefixLengths() {
+      copyOnWrite();
+      instance.clearPrefixLengths();
+      return this;
+    }
+    @java.lang.Override
+    public java.util.List<java.lang.Integer>
+        getPrefixRecordsList() {
+      return java.util.Collections.unmodifiableList(
+          instance.getPrefixRecordsList());
+    }
+    @java.lang.Override
+    public int getPrefixRecordsCount() {
+      return instance.getPrefixRecordsCount();
+    }
+    @java.lang.Override
+    public int getPrefixRecords(int index) {
+      return instance.getPrefixRecords(index);
+    }
+    public Builder setPrefixRecords(
+        int index, int value) {
+      copyOnWrite();
+      instance.setPrefixRecords(index, value);
+      return this;
+    }
+    public Builder addPrefixRecords(int value) {
+      copyOnWrite();
+      instance.addPrefixRecords(value);
+      return this;
+    }
+    public Builder addAllPrefixRecords(
+        java.lang.Iterable<? extends java.lang.Integer> values) {
+      copyOnWrite();
+      instance.addAllPrefixRecords(values);
+      return this;
+    }
+    public Builder clearPrefixRecords() {
+      copyOnWrite();
+      instance.clearPrefixRecords();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -482,10 +638,12 @@ public  final class Changes extends
             "operations_",
             "values_",
             "mapKeys_",
+            "prefixLengths_",
+            "prefixRecords_",
           };
           java.lang.String info =
-              "\u0000\u0005\u0000\u0001\u0001\u0005\u0005\u0000\u0002\u0000\u0001\u000b\u0002+\u0003" +
-              ",\u0004\u1009\u0000\u0005\u1009\u0001";
+              "\u0000\u0007\u0000\u0001\u0001\u0007\u0007\u0000\u0004\u0000\u0001\u000b\u0002+\u0003" +
+              ",\u0004\u1009\u0000\u0005\u1009\u0001\u0006+\u0007+";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

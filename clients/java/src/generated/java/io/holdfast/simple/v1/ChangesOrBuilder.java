@@ -20,4 +20,10 @@ public interface ChangesOrBuilder extends
   io.holdfast.simple.v1.Column getValues();
   boolean hasMapKeys();
   io.holdfast.simple.v1.Column getMapKeys();
+  java.util.List<java.lang.Integer> getPrefixLengthsList();
+  int getPrefixLengthsCount();
+  int getPrefixLengths(int index);
+  java.util.List<java.lang.Integer> getPrefixRecordsList();
+  int getPrefixRecordsCount();
+  int getPrefixRecords(int index);
 }

@@ -248,6 +248,30 @@ public  final class Open extends
   private void clearChain() {
     chain_ = 0L;
   }
+  public static final int SOURCE_VALUES_FIELD_NUMBER = 10;
+  private boolean sourceValues_;
+  @java.lang.Override
+  public boolean getSourceValues() {
+    return sourceValues_;
+  }
+  private void setSourceValues(boolean value) {
+    sourceValues_ = value;
+  }
+  private void clearSourceValues() {
+    sourceValues_ = false;
+  }
+  public static final int PREFIXES_FIELD_NUMBER = 11;
+  private boolean prefixes_;
+  @java.lang.Override
+  public boolean getPrefixes() {
+    return prefixes_;
+  }
+  private void setPrefixes(boolean value) {
+    prefixes_ = value;
+  }
+  private void clearPrefixes() {
+    prefixes_ = false;
+  }
   public static io.holdfast.simple.v1.Open parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -564,6 +588,34 @@ public  final class Open extends
       instance.clearChain();
       return this;
     }
+    @java.lang.Override
+    public boolean getSourceValues() {
+      return instance.getSourceValues();
+    }
+    public Builder setSourceValues(boolean value) {
+      copyOnWrite();
+      instance.setSourceValues(value);
+      return this;
+    }
+    public Builder clearSourceValues() {
+      copyOnWrite();
+      instance.clearSourceValues();
+      return this;
+    }
+    @java.lang.Override
+    public boolean getPrefixes() {
+      return instance.getPrefixes();
+    }
+    public Builder setPrefixes(boolean value) {
+      copyOnWrite();
+      instance.setPrefixes(value);
+      return this;
+    }
+    public Builder clearPrefixes() {
+      copyOnWrite();
+      instance.clearPrefixes();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -589,10 +641,13 @@ public  final class Open extends
             CustomParallelismDefaultEntryHolder.defaultEntry,
             "localOutputs_",
             "chain_",
+            "sourceValues_",
+            "prefixes_",
           };
           java.lang.String info =
-              "\u0000\t\u0000\u0000\u0001\t\t\u0001\u0002\u0000\u0001\u0208\u0002\u000b\u0003\u000b" +
-              "\u0004\u0003\u0005\u001c\u0006\u0007\u00072\b+\t\u0003";
+              "\u0000\u000b\u0000\u0000\u0001\u000b\u000b\u0001\u0002\u0000\u0001\u0208\u0002\u000b" +
+              "\u0003\u000b\u0004\u0003\u0005\u001c\u0006\u0007\u00072\b+\t\u0003\n\u0007\u000b" +
+              "\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -33,4 +33,6 @@ public interface OpenOrBuilder extends
   int getLocalOutputsCount();
   int getLocalOutputs(int index);
   long getChain();
+  boolean getSourceValues();
+  boolean getPrefixes();
 }
