@@ -250,7 +250,7 @@ public final class StreamExecutionEnvironment {
 
     private <T> SingleOutputStreamOperator<T> deserialized(Node source, DeserializationSchema<T> schema) {
         SingleOutputStreamOperator<T> values = behind(source, Types.BYTES, schema, (f, bytes, out) -> {
-            T value = f.deserialize(bytes);
+            T value = f instanceof JsonDeserializationSchema<T> json ? out.readJson(json) : f.deserialize(bytes);
             if (value != null) {
                 out.collect(value);
             }

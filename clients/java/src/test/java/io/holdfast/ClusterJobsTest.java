@@ -139,6 +139,85 @@ class ClusterJobsTest extends FlinkJobs {
         return bytes == null ? null : new String(bytes, UTF_8);
     }
 
+    /** The step runs within the assigner's calls. Its answers need several messages, and it fails on some values. */
+    @Test
+    void theStepAfterAnAssignerKeepsItsOwnFailuresAndOutput() throws Exception {
+        String padding = "x".repeat(100_000);
+        List<Integer> seen = test.output(env.fromData(IntStream.range(0, 200).boxed().toList())
+                .assignTimestampsAndWatermarks(WatermarkStrategy.<Integer>forMonotonousTimestamps().withTimestampAssigner((n, time) -> n))
+                .map(n -> n * (n - 150) / (n - 150) + padding).onRecordError(RecordErrorAction.skip())
+                .rebalance().map(text -> Integer.parseInt(text.substring(0, text.length() - padding.length()))));
+        run();
+        assertEquals(IntStream.range(0, 200).filter(n -> n != 150).boxed().toList(), seen.stream().sorted().toList());
+    }
+
+    /** Stores its texts in three kinds of state, and at "end" emits what they hold. */
+    static class Keeper extends RichFlatMapFunction<String, String> {
+        private final ValueStateDescriptor<String> last = new ValueStateDescriptor<>("last", String.class);
+        private final ListStateDescriptor<String> all = new ListStateDescriptor<>("all", String.class);
+        private final MapStateDescriptor<Integer, String> cut = new MapStateDescriptor<>("cut", Integer.class, String.class);
+
+        @Override
+        public void flatMap(String text, Collector<String> out) throws Exception {
+            RuntimeContext states = getRuntimeContext();
+            if (text.endsWith("end")) {
+                out.collect(states.getState(last).value());
+                states.getListState(all).get().forEach(out::collect);
+                states.getMapState(cut).values().forEach(out::collect);
+            } else if (!text.endsWith("idle")) {
+                states.getState(last).update(text);
+                states.getListState(all).add(text + "+");
+                states.getMapState(cut).put(text.length(), text.substring(0, text.length() - 1) + "-");
+            }
+        }
+    }
+
+    /** Long texts are not sent back to the node, and short ones are. The idle records move each end into a later call. */
+    @Test
+    void storedRecordsComeBackWhole() throws Exception {
+        List<String> texts = new ArrayList<>();
+        List<String> expected = new ArrayList<>();
+        for (int i = 1; i <= 80; i++) {
+            String text = i % 4 + Integer.toString(i % 10).repeat(i * 37 % 81);
+            texts.add(text);
+            expected.addAll(List.of(text + "+", text.substring(0, text.length() - 1) + "-"));
+        }
+        expected.addAll(texts.subList(76, 80));
+        texts.addAll(Collections.nCopies(5000, "0idle"));
+        texts.addAll(List.of("0end", "1end", "2end", "3end"));
+        List<String> seen = test.output(env.fromData(texts).map(text -> text, Types.STRING).keyBy(text -> text.substring(0, 1))
+                .flatMap(new Keeper()));
+        run();
+        assertEquals(expected.stream().sorted().toList(), seen.stream().sorted().toList());
+    }
+
+    static class Reading {
+        int id;
+        long time;
+        String note;
+    }
+
+    /** The node passes an unchanged value on from its own copy of the record, so each change must be noticed. */
+    @Test
+    void changedAndUnchangedRecordsOfASourceCrossAnExchange() throws Exception {
+        String topic = topic();
+        produce(topic, IntStream.range(0, 300).mapToObj(id -> "{\"time\":5, \"id\":" + id + "}").toArray(String[]::new));
+        KafkaSource<Reading> source = KafkaSource.<Reading>builder().setBootstrapServers(KAFKA).setTopics(topic)
+                .setStartingOffsets(OffsetsInitializer.earliest()).setBounded(OffsetsInitializer.latest())
+                .setValueOnlyDeserializer(new JsonDeserializationSchema<>(Reading.class)).build();
+        WatermarkStrategy<Reading> time = WatermarkStrategy.<Reading>forMonotonousTimestamps()
+                .withTimestampAssigner((reading, recordTime) -> reading.id % 5 == 0 ? ++reading.time : reading.time);
+        env.setParallelism(2);
+        List<String> seen = test.output(env.fromSource(source, time, "readings").filter(reading -> {
+            reading.note = reading.id % 3 == 0 ? "third" : null;
+            return reading.id % 7 != 0;
+        }).keyBy(reading -> reading.id).map(reading -> reading.id + " " + reading.time + " " + reading.note));
+        run();
+        List<String> expected = IntStream.range(0, 300).filter(id -> id % 7 != 0)
+                .mapToObj(id -> id + (id % 5 == 0 ? " 6" : " 5") + (id % 3 == 0 ? " third" : " null")).sorted().toList();
+        assertEquals(expected, seen.stream().sorted().toList());
+    }
+
     @Test
     void recordsGoThroughKafkaWithAllTheirParts() throws Exception {
         String first = topic();
@@ -308,6 +387,7 @@ class ClusterJobsTest extends FlinkJobs {
     void aValueBehindTheWatermarkGoesAside() throws Exception {
         String in = topic();
         produce(in, "1", "25");
+        produce(in, 1, "26"); // a partition without records would hold data time back
         OutputTag<Long> late = new OutputTag<>("late");
         SingleOutputStreamOperator<Long> sums = env.addSource(source(in)).map(Long::valueOf).assignTimestampsAndWatermarks(
                 WatermarkStrategy.<Long>forMonotonousTimestamps().withTimestampAssigner((n, time) -> n).withIdleness(Duration.ofMillis(100))

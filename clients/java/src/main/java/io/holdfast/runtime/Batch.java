@@ -16,6 +16,8 @@ import java.util.*;
 public final class Batch {
     /** The character that replaces bytes that are not valid UTF-8. */
     private static final char REPLACEMENT = 0xFFFD;
+    /** A shorter prefix would not be worth its two numbers. */
+    private static final int LEAST_PREFIX = 32;
 
     final Call call;
     final Records records;
@@ -27,6 +29,10 @@ public final class Batch {
     long timestamp = Long.MIN_VALUE;
     /** The current value, if it is a string that encodes back to exactly the bytes that it was read from. Otherwise null. */
     String text;
+    /** The source's record from which the current record derives, or null if that is not known. */
+    Original original;
+    /** The number of bytes that further prefixes of the answer may have. */
+    private int prefixRoom = 16 << 20;
     private final ColumnReader recordKeys;
     private final ColumnReader rights;
     private final ColumnReader revisions;
@@ -47,6 +53,7 @@ public final class Batch {
 
     void moveTo(int row) {
         index = row;
+        original = null;
         key = row < call.getKeyIndexesCount() ? call.getKeyIndexes(row) : -1;
         timestamp = row < records.getTimestampsCount() ? records.getTimestamps(row) : Long.MIN_VALUE;
     }
@@ -55,6 +62,20 @@ public final class Batch {
         Object value = values.get(index, type);
         text = type == Types.STRING && value instanceof String read && read.indexOf(REPLACEMENT) < 0 ? read : null;
         return value;
+    }
+
+    /** Returns how many of the first bytes of a value of state need not be sent, because a record begins with them (rule S34). */
+    int takePrefix(int row, byte[] value) {
+        try {
+            int length = value == null || value.length < LEAST_PREFIX ? 0 : values.commonPrefix(row, value);
+            if (length < LEAST_PREFIX || length > prefixRoom) {
+                return 0;
+            }
+            prefixRoom -= length;
+            return length;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     int key() {

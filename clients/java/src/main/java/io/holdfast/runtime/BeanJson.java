@@ -81,6 +81,11 @@ public final class BeanJson implements Serializable {
         return value;
     }
 
+    /** Reports whether {@link #read} does nothing but call the type's decoder. */
+    boolean isByFields() {
+        return compared >= COMPARED && mapper() == null;
+    }
+
     private void compare(String schema, Object value, java.util.concurrent.Callable<Boolean> agrees) {
         compared++;
         try {

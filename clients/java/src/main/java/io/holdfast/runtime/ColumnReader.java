@@ -6,6 +6,7 @@ import io.holdfast.simple.v1.Column;
 import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 
 /** Reads the rows of a column. An absent column has null in every row. */
 final class ColumnReader {
@@ -51,6 +52,24 @@ final class ColumnReader {
     }
 
     <T> T get(int row, TypeInformation<T> type) throws IOException {
+        int length = locate(row);
+        return length < 0 ? null : type.decode(data, starts[row], length);
+    }
+
+    <T> T read(int row, TypeInformation.Decoder<T> decoder) throws IOException {
+        int length = locate(row);
+        return length < 0 ? null : decoder.decode(data, starts[row], length);
+    }
+
+    /** Returns the number of bytes with which both the row and the given value begin. */
+    int commonPrefix(int row, byte[] value) throws IOException {
+        int length = locate(row);
+        int differs = length < 0 ? 0 : Arrays.mismatch(data, starts[row], starts[row] + length, value, 0, value.length);
+        return differs < 0 ? length : differs;
+    }
+
+    /** Finds the bytes of a row, and returns their length or -1. */
+    private int locate(int row) throws IOException {
         int length = length(row);
         if (length >= 0 && data == null) {
             InPlace place = new InPlace();
@@ -63,7 +82,7 @@ final class ColumnReader {
                 starts[i] = starts[i - 1] + Math.max(column.getLengths(i - 1), 0);
             }
         }
-        return length < 0 ? null : type.decode(data, starts[row], length);
+        return length;
     }
 
     /** Returns the length of a row in bytes, or -1 for null. */

@@ -7,6 +7,9 @@ import java.util.function.Consumer;
 
 /** Collects the rows of a column. */
 final class ColumnWriter {
+    /** The length that stands for the value of the source's record (rule S20). */
+    private static final int OF_SOURCE = -2;
+
     private final Column.Builder column = Column.newBuilder();
     private byte[] data = new byte[256];
     private int size;
@@ -20,17 +23,29 @@ final class ColumnWriter {
 
     /** Adds a row, and returns its size in bytes. */
     int add(byte[] row) {
-        column.addLengths(row == null ? -1 : row.length);
+        return add(row, 0);
+    }
+
+    /** Adds a row without its first bytes, and returns the size of the rest. */
+    int add(byte[] row, int from) {
+        int length = row == null ? -1 : row.length - from;
+        column.addLengths(length);
         if (row == null) {
             return 0;
         }
-        if (row.length > data.length - size) {
-            data = Arrays.copyOf(data, 2 * (size + row.length));
+        if (length > data.length - size) {
+            data = Arrays.copyOf(data, 2 * (size + length));
         }
-        System.arraycopy(row, 0, data, size, row.length);
-        size += row.length;
+        System.arraycopy(row, from, data, size, length);
+        size += length;
         onlyNulls = false;
-        return row.length;
+        return length;
+    }
+
+    /** Adds a row that has the value of the source's record. */
+    void addSourceValue() {
+        column.addLengths(OF_SOURCE);
+        onlyNulls = false;
     }
 
     /** Returns the collected rows as a column, and resets the writer. */

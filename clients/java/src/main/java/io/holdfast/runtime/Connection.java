@@ -14,10 +14,22 @@ import java.util.concurrent.*;
 final class Connection extends ClientCall.Listener<RunResponse> {
     private record Instance(Task task, ExecutorService thread) {}
 
+    /** The bytes of a message. gRPC would copy those of a plain stream in small pieces, and twice. */
+    private static final class Encoded extends ByteArrayInputStream implements Drainable {
+        Encoded(byte[] bytes) {
+            super(bytes);
+        }
+
+        @Override
+        public int drainTo(OutputStream target) throws IOException {
+            return (int) transferTo(target);
+        }
+    }
+
     private record Marshaller<T extends MessageLite>(Parser<T> parser) implements MethodDescriptor.Marshaller<T> {
         @Override
         public InputStream stream(T message) {
-            return new ByteArrayInputStream(message.toByteArray());
+            return new Encoded(message.toByteArray());
         }
 
         @Override
@@ -186,7 +198,11 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             return;
         }
         Instance instance = instances.get(c.getInstance());
-        instance.thread.execute(() -> handle(instance.task, c));
+        Instance next = instances.get(c.getNextInstance());
+        instance.thread.execute(() -> {
+            instance.task.offered = next == null ? null : next.task;
+            handle(instance.task, c);
+        });
     }
 
     private synchronized void found(Found found) {
@@ -217,13 +233,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                 task.handle(c);
             }
         } catch (Throwable thrown) { // catch errors too, because the node must not wait forever
-            Throwable e = thrown instanceof Stage.Passed ? thrown.getCause() : thrown;
-            StringWriter stack = new StringWriter();
-            e.printStackTrace(new PrintWriter(stack));
-            send(RunRequest.newBuilder().setAnswer(Answer.newBuilder().setId(c.getId()).setFailure(Failure.newBuilder()
-                    .setNoRetry(task.node.declines(e)).setRecord(task.batch.index).setException(e.getClass().getName())
-                    .setStack(cut(stack.toString())).setUnreadable(e instanceof Rows.MismatchException)
-                    .setMessage(cut(Objects.requireNonNullElse(e.getMessage(), e.toString()))))));
+            send(RunRequest.newBuilder().setAnswer(Answer.newBuilder().setId(c.getId()).setFailure(task.failure(thrown))));
         }
         task.probe.enter(Probe.IDLE);
         if (c.getKind() == CallKind.CALL_KIND_CLOSE) {
@@ -232,9 +242,5 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                 instances.remove(c.getInstance());
             }
         }
-    }
-
-    private static String cut(String text) {
-        return text.substring(0, Math.min(text.length(), 16 << 10));
     }
 }

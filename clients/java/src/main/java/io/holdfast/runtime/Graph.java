@@ -59,7 +59,7 @@ public final class Graph {
     public Node detached(TypeInformation<?> in, TypeInformation<?> out, Object function, Node.Logic<?, ?, ?> logic) {
         Node node = add(new Node(List.of(new Node.Argument(List.of(), in, null))).calls(function, List.of(logic)));
         node.declare(f -> f.setOutputType(out.name()));
-        node.links.add(new Node.Link(null, null, 0, Node.Routing.FORWARD, new Node.Argument(List.of(), out, null)));
+        node.links.add(new Node.Link(null, null, 0, Node.Routing.FORWARD, new Node.Argument(List.of(), out, null), false));
         return node;
     }
 
@@ -149,7 +149,7 @@ public final class Graph {
 
     private static void fuse(Node node) {
         Node from = node.input().from();
-        from.links.add(serializes(node) ? 0 : from.links.size(), new Node.Link(node.input().tag(), node, 0, null, null));
+        from.links.add(serializes(node) ? 0 : from.links.size(), new Node.Link(node.input().tag(), node, 0, null, null, false));
         node.head = from.head;
         node.head.declare(f -> f.mergeFrom(node.step.getFunction()));
     }
@@ -168,7 +168,7 @@ public final class Graph {
                 Node from = edge.from();
                 Node.Routing routing = edge.routing();
                 int output = from.function != null ? from.head.outputs++ : edge.tag() == null ? 0 : 1;
-                from.links.add(0, new Node.Link(edge.tag(), null, output, routing, argument));
+                from.links.add(0, new Node.Link(edge.tag(), null, output, routing, argument, node.passesValuesOn()));
                 node.step.addInputs(Input.newBuilder().setStep(from.head.index).setOutput(output).setArgument(i)
                         .setPartitioning(routing.partitioning()).setKeyType(routing.keyType() == null ? "" : routing.keyType().name()));
             }

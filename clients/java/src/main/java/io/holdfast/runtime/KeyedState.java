@@ -54,14 +54,26 @@ abstract class KeyedState {
         return Port.BYTES_LIST.decode(whole.getValue().toByteArray());
     }
 
+    /** Adds a change that the current record has made. */
     final void change(int key, Operation operation, byte[] mapKey, byte[] value) {
+        change(task.batch.index, key, operation, mapKey, value);
+    }
+
+    final void change(int record, int key, Operation operation, byte[] mapKey, byte[] value) {
         Task.checkSize(Task.size(mapKey) + Task.size(value), Task.STATE_BYTES);
+        int prefix = task.open.getPrefixes() ? task.batch.takePrefix(record, value) : 0;
+        if (prefix > 0 || changes.getPrefixLengthsCount() > 0) {
+            while (changes.getPrefixLengthsCount() < changes.getKeyIndexesCount()) {
+                changes.addPrefixLengths(0).addPrefixRecords(0);
+            }
+            changes.addPrefixLengths(prefix).addPrefixRecords(record);
+        }
         changes.addKeyIndexes(key);
         if (this instanceof KeyedValue<?>) { // all are SET
-            task.grew(values.add(value));
+            task.grew(values.add(value, prefix));
         } else {
             changes.addOperations(operation);
-            task.grew(values.add(value) + mapKeys.add(mapKey));
+            task.grew(values.add(value, prefix) + mapKeys.add(mapKey));
         }
     }
 

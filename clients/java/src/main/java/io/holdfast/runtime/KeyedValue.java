@@ -21,6 +21,8 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     private byte[][] written;
     /** A private copy of each key's value. An element is null if the value is not known or cannot be copied. */
     private Object[] copies;
+    /** For each key, the index of the record that wrote the value. */
+    private int[] writers;
     private final Copier.Room room = new Copier.Room();
 
     KeyedValue(Task task, int index, TypeInformation<T> type, T defaultValue) {
@@ -33,6 +35,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     void reset(int keys) {
         written = new byte[keys][];
         copies = new Object[keys];
+        writers = new int[keys];
     }
 
     @Override
@@ -43,7 +46,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
                 written[key] = type.encode((T) copies[key]);
             }
             if (written[key] != null) {
-                change(key, Operation.OPERATION_SET, null, written[key] == CLEARED ? null : written[key]);
+                change(writers[key], key, Operation.OPERATION_SET, null, written[key] == CLEARED ? null : written[key]);
             }
         }
     }
@@ -82,6 +85,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
         Task.checkSize(Task.size(bytes), Task.STATE_BYTES);
         written[key] = bytes == null ? CLEARED : bytes;
         copies[key] = copy;
+        writers[key] = task.batch.index;
     }
 
     @Override

@@ -38,8 +38,11 @@ public final class Node {
         void open(Object function, Stage<?> stage) throws Exception;
     }
 
-    /** Where an output goes: to a node of the same step, or else out of the step. */
-    record Link(String tag, Node next, int output, Routing routing, Argument argument) {}
+    /**
+     * Where an output goes: to a node of the same step, or else out of the step. {@code onlyDecoded} is set if nothing but this
+     * program's decoder looks into the bytes that leave the step.
+     */
+    record Link(String tag, Node next, int output, Routing routing, Argument argument, boolean onlyDecoded) {}
 
     /** The tag of the records that came too late for a window. */
     public static final String LATE = "late";
@@ -168,6 +171,11 @@ public final class Node {
     /** Returns the only edge that leads here, or null if there are none or several. */
     public Edge input() {
         return arguments.size() == 1 && arguments.get(0).edges.size() == 1 ? arguments.get(0).edges.get(0) : null;
+    }
+
+    /** Reports whether the step passes the values of its input on to the program without looking into them. */
+    boolean passesValuesOn() {
+        return step.hasFunction() || step.hasWindow() || step.hasJoin() && !step.getJoin().getMergesRows();
     }
 
     /** Returns the key type of the node's calls, or null if they have no keys. */

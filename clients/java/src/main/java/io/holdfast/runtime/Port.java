@@ -31,6 +31,9 @@ final class Port {
      * sent.
      */
     private final Copier copier;
+    /** Set if the bytes of a source's record may stand for a value that equals the record. */
+    private final boolean takesOriginals;
+    private final Copier.Room room = new Copier.Room();
     private final KeyWatch watch = new KeyWatch();
     private int count;
     /**
@@ -50,10 +53,16 @@ final class Port {
         partitioner = Copies.of(link.routing().custom());
         project = Copies.of(link.argument().project());
         copier = type != null && project == null && task.open.getLocalOutputsList().contains(output) ? type.copier() : null;
+        takesOriginals = link.onlyDecoded() && project == null;
+    }
+
+    boolean keepsValues() {
+        return copier != null;
     }
 
     void add(Object value) throws Exception {
-        int size = type == null /* for a sink of the nodes */ ? addForSink((ProducerRecord<?, ?>) value) : addValue(value);
+        int size = type == null /* for a sink of the nodes */ ? addForSink((ProducerRecord<?, ?>) value)
+                : task.next != null ? passOn(value) : addValue(value);
         if (task.batch.index != count || causes.getCausesCount() > 0) { // otherwise there is one row for each record so far
             while (causes.getCausesCount() < count) {
                 causes.addCauses(causes.getCausesCount());
@@ -64,14 +73,28 @@ final class Port {
         task.grew(size);
     }
 
+    /** Gives a value of a timestamp assigner to the next step, and adds a row without a value. */
+    private int passOn(Object value) throws IOException {
+        // A value that has gone from the decoder straight to the assigner is known to no other function.
+        boolean fresh = task.stages.size() == 2 && task.batch.original != null && value == task.batch.original.value();
+        Object own = fresh || value == null ? value : room.copy(copier, value);
+        task.next.process(count, own != null ? own : type.decode(type.encode(value)));
+        ownTimestamps = true;
+        records.addTimestamps(task.batch.timestamp);
+        unchanged++;
+        return 0;
+    }
+
     /**
      * Adds a value. Everything that can fail happens before the first column grows, because a function may catch the exception
      * and continue.
      */
     private int addValue(Object value) throws Exception {
         boolean kept = unchanged == count && value != null && value == task.batch.text && project == null && (Object) type == Types.STRING;
-        byte[] bytes = copier == null ? null : task.references.keep(value, copier);
-        if (bytes == null && !kept) {
+        Original original = task.batch.original;
+        byte[] bytes = copier == null ? null : task.references.keep(value, copier, original);
+        boolean ofSource = bytes == null && takesOriginals && original != null && original.encodes(value, type);
+        if (bytes == null && !kept && !ofSource) {
             bytes = type.encode(project == null ? value : project.map(value));
         }
         Object key = selector == null ? null : Objects.requireNonNull(selector.getKey(value),
@@ -81,7 +104,7 @@ final class Port {
             watch.see(key, keyBytes);
         }
         long size = (kept ? task.batch.values.length(task.batch.index) : Task.size(bytes)) + Task.size(keyBytes);
-        Task.checkSize(size, Task.ROW_BYTES);
+        Task.checkSize(size + (ofSource ? original.size() : 0), Task.ROW_BYTES);
         if (partitioner != null) {
             int subtasks = task.open.getCustomParallelismOrDefault(output, 1);
             records.addPartitions(Objects.checkIndex(partitioner.partition(key, subtasks), subtasks));
@@ -92,6 +115,8 @@ final class Port {
         }
         if (kept) {
             unchanged++;
+        } else if (ofSource) {
+            values.addSourceValue();
         } else {
             for (int row = 0; row < unchanged; row++) {
                 values.add(task.batch.values.get(causes.getCausesCount() > 0 ? causes.getCauses(row) : row, Types.BYTES));

@@ -56,6 +56,10 @@ final class Probe {
         running.setOpaque(function);
     }
 
+    int running() {
+        return running.getPlain();
+    }
+
     /** Charges the time since the last sample to the function that is running. */
     void charge(long nanos) {
         int function = running.getOpaque();

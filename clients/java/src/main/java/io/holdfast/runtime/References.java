@@ -20,7 +20,11 @@ final class References {
     private static final int ROUND_BYTES = 32 << 20;
     private static final int VALUE_OVERHEAD = 32;
 
+    /** The original that was kept with the value that was read last. It is null after a value that has passed a window. */
+    Original lastOriginal;
     private final List<Object> values = new ArrayList<>();
+    /** For each value, the source's record from which it derives, or null. */
+    private final List<Original> originals = new ArrayList<>();
     private final Copier.Room room = new Copier.Room();
     private long round;
     private int bytes;
@@ -30,18 +34,20 @@ final class References {
         if (roundOfCall != round && roundOfCall != 0) {
             round = roundOfCall;
             values.clear();
+            originals.clear();
             bytes = 0;
         }
     }
 
     /** Keeps a copy of the value, and returns a reference to the copy. Returns null if the value must be encoded instead. */
-    byte[] keep(Object value, Copier copier) {
+    byte[] keep(Object value, Copier copier, Original original) {
         Object copy = value == null || bytes > ROUND_BYTES ? null : room.copy(copier, value);
         if (copy == null) {
             return null;
         }
         int index = values.size();
         values.add(copy);
+        originals.add(original);
         bytes += room.used() + VALUE_OVERHEAD;
         return new byte[] {MARK, (byte) index, (byte) (index >> 8), (byte) (index >> 16)};
     }
@@ -62,6 +68,7 @@ final class References {
             if (value == null) {
                 throw new IOException("the node has sent a reference to a value that the program no longer has");
             }
+            lastOriginal = again ? null : originals.get(index);
             Object own = again ? room.copy(copier, value) : value;
             return own != null ? (T) own : type.decode(type.encode((T) value));
         });

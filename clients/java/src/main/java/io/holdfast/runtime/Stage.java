@@ -1,8 +1,12 @@
 package io.holdfast.runtime;
 
 import io.holdfast.functions.*;
+import io.holdfast.kafka.JsonDeserializationSchema;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.time.SerializableTimestampAssigner;
+import io.holdfast.types.TypeInformation;
+import io.holdfast.types.Types;
+import java.io.IOException;
 import java.util.Objects;
 import java.util.Set;
 
@@ -116,6 +120,19 @@ public final class Stage<O> implements Collector<O> {
         if (probe.peeks != null) {
             probe.sample(peekNames, value, task.batch.index);
         }
+    }
+
+    /** Decodes the current record of a source, and remembers what it says. */
+    @SuppressWarnings("unchecked")
+    public <T> T readJson(JsonDeserializationSchema<T> schema) throws IOException {
+        Batch batch = task.batch;
+        TypeInformation.Decoder<Original> reader = schema.mapping().isByFields() ? schema.getProducedType().originals() : null;
+        Original original = reader == null ? null : batch.values.read(batch.index, reader);
+        if (original == null) {
+            return schema.deserialize(batch.values.get(batch.index, Types.BYTES));
+        }
+        batch.original = task.open.getSourceValues() ? original : null;
+        return (T) original.value();
     }
 
     /** Emits a value with the timestamp that the assigner gives it. */

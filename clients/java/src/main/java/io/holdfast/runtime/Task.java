@@ -2,14 +2,19 @@ package io.holdfast.runtime;
 
 import io.holdfast.functions.AbstractRichFunction;
 import io.holdfast.functions.CheckpointedFunction;
+import io.holdfast.kafka.JsonDeserializationSchema;
+import io.holdfast.kafka.KafkaRecordDeserializationSchema;
 import io.holdfast.simple.v1.*;
 import io.holdfast.types.TypeInformation;
 import java.io.Flushable;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -28,6 +33,8 @@ final class Task {
     static final int STATE_BYTES = 16 << 20;
     /** An upper bound on the bytes that a row takes in addition to its data. */
     private static final int ROW_OVERHEAD = 40;
+    /** The type of records that {@link Stage#readJson} reads in place, without a copy of their bytes. */
+    private static final TypeInformation<Object> UNREAD = TypeInformation.of(value -> null, (data, at, length) -> null);
 
     final Node node;
     final Open open;
@@ -41,6 +48,11 @@ final class Task {
     Batch batch = new Batch(Call.getDefaultInstance());
     /** Set if the stream has ended, so that nobody needs the rest of the batch. */
     volatile boolean abandoned;
+    final Consumer<Answer> answers;
+    /** The task that the current call allows this task to answer for in advance, or null. */
+    Task offered;
+    /** Runs that task. It is null unless the current call uses the offer. */
+    NextStep next;
     /** The node's reply to a read. */
     final BlockingQueue<Found> found = new LinkedBlockingQueue<>();
     private final Timers.Builder timers = Timers.newBuilder();
@@ -49,7 +61,8 @@ final class Task {
      * records.
      */
     private long[] firstTimers;
-    private final Consumer<Answer> answers;
+    /** Gets the messages of the current answer, except the last. */
+    private Consumer<Answer> parts;
     /** The value type of each argument. These types may also read references. */
     private final TypeInformation<?>[] types;
     /** The accumulators of a window, or null for other steps. */
@@ -64,6 +77,7 @@ final class Task {
         this.node = node;
         this.open = open;
         this.answers = answers;
+        parts = answers;
         declared = node.step.getFunction();
         keyedStates = new KeyedStates(this);
         operatorStates = new OperatorStates(this);
@@ -78,6 +92,8 @@ final class Task {
     private TypeInformation<?> typeOf(Node.Argument argument) {
         if (node.elements != null) {
             return references.reading(node.elements.asExact(), true).asList();
+        } else if (node.function instanceof JsonDeserializationSchema<?>) {
+            return UNREAD;
         }
         boolean own = !argument.edges().isEmpty() && argument.edges().stream().allMatch(edge -> edge.from().function != null);
         return own ? references.reading(argument.type(), false) : argument.type();
@@ -123,11 +139,7 @@ final class Task {
 
     /** Answers a call. If the program's code throws, this rethrows the exception, and the failed record stays current. */
     void handle(Call call) throws Exception {
-        take(Answer.newBuilder()); // discards the leftovers of a failed call
-        batch = new Batch(call);
-        probe.begin(call);
-        references.enter(call.getRound());
-        keyedStates.begin(call);
+        begin(call, answers);
         Answer.Builder last = Answer.newBuilder(); // the fields that only the last part of an answer has
         switch (call.getKind()) {
             case CALL_KIND_OPEN -> open();
@@ -139,6 +151,37 @@ final class Task {
             default -> throw new IllegalStateException("the node made a call that this client does not know: " + call.getKindValue());
         }
         answers.accept(take(last).addAllSamples(probe.samples()).build());
+    }
+
+    /** Makes a call the current one. {@code to} gets the messages of the answer, except the last. */
+    void begin(Call call, Consumer<Answer> to) {
+        take(Answer.newBuilder()); // discards the leftovers of a failed call
+        parts = to;
+        next = null;
+        batch = new Batch(call);
+        probe.begin(call);
+        references.enter(call.getRound());
+        keyedStates.begin(call);
+    }
+
+    /** Describes what the current record has thrown. */
+    Failure failure(Throwable thrown) {
+        Throwable e = thrown instanceof Stage.Passed ? thrown.getCause() : thrown;
+        StringWriter stack = new StringWriter();
+        e.printStackTrace(new PrintWriter(stack));
+        return Failure.newBuilder().setNoRetry(node.declines(e)).setRecord(batch.index).setException(e.getClass().getName())
+                .setStack(cut(stack.toString())).setUnreadable(e instanceof Rows.MismatchException)
+                .setMessage(cut(Objects.requireNonNullElse(e.getMessage(), e.toString()))).build();
+    }
+
+    private static String cut(String text) {
+        return text.substring(0, Math.min(text.length(), 16 << 10));
+    }
+
+    /** Reports whether the step emits at most one value for each record, and could keep that value in the program. */
+    private boolean mayRunNextStep() {
+        boolean fansOut = declared.getFansOut() || node.function instanceof KafkaRecordDeserializationSchema<?>;
+        return !fansOut && ports.size() == 1 && ports.get(0).keepsValues();
     }
 
     private void open() throws Exception {
@@ -162,6 +205,7 @@ final class Task {
             new AsyncCalls(this, stages.get(0)).process(types[0]);
             return;
         }
+        next = offered != null && mayRunNextStep() ? new NextStep(this, offered) : null;
         Stage<Object> first = stages.get(0);
         TypeInformation<?> type = types[call.getArgument()];
         boolean records = call.getKind() == CallKind.CALL_KIND_RECORDS;
@@ -171,7 +215,9 @@ final class Task {
             if (isBehindTimer()) {
                 last.addPostponed(row);
             } else if (records) {
+                references.lastOriginal = null;
                 Object value = batch.value(type);
+                batch.original = references.lastOriginal;
                 if (sink) {
                     first.sample(value);
                 }
@@ -181,6 +227,9 @@ final class Task {
             }
         }
         keyedStates.end();
+        if (next != null) {
+            last.setNext(next.end());
+        }
         if (sink && first.function instanceof Flushable buffered) {
             buffered.flush();
         }
@@ -265,11 +314,11 @@ final class Task {
     void grew(int bytes) {
         size += bytes + ROW_OVERHEAD;
         if (size > PART_BYTES) {
-            answers.accept(take(Answer.newBuilder()).setMore(true).build());
+            parts.accept(take(Answer.newBuilder()).setMore(true).build());
         }
     }
 
-    private Answer.Builder take(Answer.Builder answer) {
+    Answer.Builder take(Answer.Builder answer) {
         answer.setId(batch.call.getId());
         ports.forEach(port -> port.take(answer));
         keyedStates.take(answer);

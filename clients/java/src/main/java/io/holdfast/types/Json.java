@@ -81,8 +81,10 @@ final class Json {
     @SuppressWarnings("unchecked")
     static <T> TypeInformation<T> of(Type type) {
         Json json = new Json(MAPPER.constructType(type));
-        return new TypeInformation<>("json", type, json::write, (data, at, length) -> (T) json.read(data, at, length), json::encode,
-                (data, at, length) -> (T) json.decode(data, at, length), json::copy);
+        TypeInformation<T> made = new TypeInformation<>("json", type, json::write, (data, at, length) -> (T) json.read(data, at, length),
+                json::encode, (data, at, length) -> (T) json.decode(data, at, length), json::copy);
+        made.originals = (data, at, length) -> json.quick().readOriginal(data, at, length, type);
+        return made;
     }
 
     private QuickJson quick() {

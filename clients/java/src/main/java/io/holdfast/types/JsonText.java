@@ -20,6 +20,18 @@ final class JsonText {
         }
     }
 
+    /** The name of a member in quotes and its colon, as words. {@code lastMask} selects the bytes of the last word that count. */
+    record Label(long[] words, long lastMask, int length) {
+        static Label of(byte[] name) {
+            int length = name.length + 1;
+            long[] words = new long[(length + Long.BYTES - 1) / Long.BYTES];
+            byte[] padded = Arrays.copyOf(name, words.length * Long.BYTES);
+            padded[name.length] = ':';
+            Arrays.setAll(words, i -> (long) WORD.get(padded, i * Long.BYTES));
+            return new Label(words, -1L >>> Byte.SIZE * (padded.length - length), length);
+        }
+    }
+
     static final Unusual UNUSUAL = new Unusual();
     private static final VarHandle WORD = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
     private static final long EACH = 0x0101010101010101L;
@@ -39,6 +51,10 @@ final class JsonText {
     private static final byte[] FALSE = "false".getBytes(UTF_8);
     private static final char REPLACEMENT = 0xFFFD;
 
+    /** What the JSON said about the object or list that was read last. */
+    Object content;
+    /** Set once a member has been skipped. */
+    boolean skipped;
     private byte[] data;
     private int at;
     private final int end;
@@ -66,6 +82,10 @@ final class JsonText {
 
     /** Skips white space, and returns the next byte without consuming it. Returns 0 at the end. */
     private byte peek() {
+        return at < end && data[at] > ' ' ? data[at] : peekAfterSpace();
+    }
+
+    private byte peekAfterSpace() {
         for (; at < end; at++) {
             byte b = data[at];
             if (b > ' ' || b != ' ' && b != '\n' && b != '\r' && b != '\t') {
@@ -101,6 +121,21 @@ final class JsonText {
         }
         at += expected.length;
         return true;
+    }
+
+    /** Consumes the label if it comes next, without white space. It may also decline near the end of the array. */
+    boolean take(Label label) {
+        long[] words = label.words;
+        int last = words.length - 1;
+        if (label.length > end - at || words.length * Long.BYTES > data.length - at) {
+            return false;
+        }
+        long difference = ((long) WORD.get(data, at + last * Long.BYTES) ^ words[last]) & label.lastMask;
+        for (int i = 0; i < last; i++) {
+            difference |= (long) WORD.get(data, at + i * Long.BYTES) ^ words[i];
+        }
+        at += difference == 0 ? label.length : 0;
+        return difference == 0;
     }
 
     boolean takeNull() {
@@ -147,9 +182,13 @@ final class JsonText {
 
     private int readDigits() {
         int from = at;
-        for (; at < end && data[at] >= '0' && data[at] <= '9'; at++) {
-            digits = 10 * digits + data[at] - '0';
+        int i = from;
+        long sum = digits;
+        for (byte[] text = data; i < end && text[i] >= '0' && text[i] <= '9'; i++) {
+            sum = 10 * sum + text[i] - '0';
         }
+        at = i;
+        digits = sum;
         require(at > from && at - from <= LONG_DIGITS);
         return at - from;
     }
@@ -189,14 +228,16 @@ final class JsonText {
 
     /** Moves to the next quote, backslash, control character or byte that is not ASCII, eight bytes at a time. */
     private void skipAscii() {
-        for (; at <= end - Long.BYTES; at += Long.BYTES) {
-            long word = (long) WORD.get(data, at);
+        int i = at;
+        for (; i <= end - Long.BYTES; i += Long.BYTES) {
+            long word = (long) WORD.get(data, i);
             long special = (word | word - ' ' * EACH | (word ^ '"' * EACH) - EACH | (word ^ '\\' * EACH) - EACH) & 0x80 * EACH;
             if (special != 0) {
-                at += Long.numberOfTrailingZeros(special) / Byte.SIZE;
+                at = i + Long.numberOfTrailingZeros(special) / Byte.SIZE;
                 return;
             }
         }
+        at = i;
         while (at < end && data[at] >= ' ' && data[at] != '"' && data[at] != '\\') {
             at++;
         }
@@ -205,6 +246,7 @@ final class JsonText {
 
     /** Checks and skips the name and the value of a member. */
     void skipMember() {
+        skipped = true;
         require(readString().length() < NAME_BYTES && take(':'));
         skipValue();
     }

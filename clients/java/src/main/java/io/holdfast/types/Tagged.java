@@ -5,6 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.holdfast.runtime.Copier;
 import io.holdfast.runtime.Shape;
 import java.io.IOException;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -20,6 +23,8 @@ final class Tagged {
     private static final TypeInformation<List<Object>> PARTS = Types.ANY.asList();
     private static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
     private static final Map<String, Class<?>> CLASSES = new ConcurrentHashMap<>();
+    private static final Map<String, TypeInformation<?>> NAMED_TYPES = new ConcurrentHashMap<>();
+    private static final VarHandle LENGTH = MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
     private static final Map<Class<?>, TypeInformation.FormEncoder<Object>> ENCODERS = new ConcurrentHashMap<>();
     private static final ClassValue<Copier> COPIERS = new ClassValue<>() {
         @Override
@@ -101,8 +106,14 @@ final class Tagged {
             };
         }
         CLASSES.putIfAbsent(type.getName(), type);
-        byte[] name = type.getName().getBytes(UTF_8);
-        return (value, form) -> tag(NAMED, BYTES_LIST.encode(List.of(name, named.encode(value, form))));
+        byte[] head = tag(NAMED, BYTES_LIST.encode(List.of(type.getName().getBytes(UTF_8))));
+        return (value, form) -> {
+            byte[] content = named.encode(value, form);
+            byte[] all = Arrays.copyOf(head, head.length + Integer.BYTES + content.length);
+            LENGTH.set(all, head.length, content.length);
+            System.arraycopy(content, 0, all, head.length + Integer.BYTES, content.length);
+            return all;
+        };
     }
 
     static IOException refusal(Object value, Loss loss) {
@@ -146,7 +157,7 @@ final class Tagged {
             case LIST -> PARTS.decode(data, at + 1, length - 1);
             case SET -> new LinkedHashSet<>(PARTS.decode(data, at + 1, length - 1));
             case MAP -> map(PARTS.decode(data, at + 1, length - 1));
-            case NAMED -> named(BYTES_LIST.decode(data, at + 1, length - 1));
+            case NAMED -> named(data, at + 1, at + length);
             case EXACT -> Exact.decode(data, at + 1, length - 1);
             default -> throw new IOException("a value is read as Types.ANY, but was written with another type");
         };
@@ -176,8 +187,25 @@ final class Tagged {
         return map;
     }
 
-    private static Object named(List<byte[]> parts) throws IOException {
-        return TypeInformation.of(classOf(new String(parts.get(0), UTF_8))).asExact().decode(parts.get(1));
+    /** Decodes a list of two elements: the name of a class, and a value of that class. */
+    private static Object named(byte[] data, int at, int end) throws IOException {
+        int nameBytes = elementBytes(data, at, end);
+        String name = new String(data, at + Integer.BYTES, nameBytes, UTF_8);
+        TypeInformation<?> type = NAMED_TYPES.get(name);
+        if (type == null) {
+            type = TypeInformation.of(classOf(name)).asExact();
+            NAMED_TYPES.put(name, type);
+        }
+        int next = at + Integer.BYTES + nameBytes;
+        return type.decode(data, next + Integer.BYTES, elementBytes(data, next, end));
+    }
+
+    private static int elementBytes(byte[] data, int at, int end) throws IOException {
+        int size = end - at < Integer.BYTES ? -1 : (int) LENGTH.get(data, at);
+        if (size < 0 || size > end - at - Integer.BYTES) {
+            throw new IOException("the encoded list is truncated: the list ends within an element");
+        }
+        return size;
     }
 
     static Class<?> classOf(String name) throws IOException {

@@ -2,6 +2,7 @@ package io.holdfast.types;
 
 import com.google.protobuf.Message;
 import io.holdfast.runtime.Copier;
+import io.holdfast.runtime.Original;
 import java.io.IOException;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.*;
@@ -31,6 +32,7 @@ public final class TypeInformation<T> {
 
     /** The Java type that JSON is read as, or null if such a value cannot be part of a JSON value. */
     final Type javaType;
+    Decoder<Original> originals;
     private final String name;
     private final Encoder<T> encoder;
     private final Decoder<T> decoder;
@@ -133,6 +135,14 @@ public final class TypeInformation<T> {
      */
     public Copier copier() {
         return copier;
+    }
+
+    /**
+     * Not part of the API. Returns the decoder for the records of a source, or null for an encoding that is not JSON. That decoder
+     * returns null for the records that {@code decode} must read.
+     */
+    public Decoder<Original> originals() {
+        return originals;
     }
 
     /** Equal types read each other's bytes as the same values. */

@@ -4,8 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.*;
 
 import com.fasterxml.jackson.annotation.JsonAlias;
+import io.holdfast.runtime.Original;
 import java.io.IOException;
 import java.util.*;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** Whatever the quick path reads or writes, Jackson must read or write in the same way. */
@@ -97,6 +99,37 @@ class QuickJsonTest {
             }
         }
         assertTrue(written > CASES / 20, "only " + written + " were written");
+    }
+
+    private static Original original(TypeInformation<?> type, String json) throws IOException {
+        return type.originals().decode(json.getBytes(UTF_8), 0, json.length());
+    }
+
+    private static boolean standsFor(String json, Consumer<Order> change) throws IOException {
+        TypeInformation<Order> type = Types.POJO(Order.class);
+        Original original = original(type, json);
+        change.accept((Order) original.value());
+        return original.encodes(original.value(), type.asExact());
+    }
+
+    @Test
+    void aRecordStandsOnlyForWhatItSays() throws IOException {
+        String json = "{\"text\":\"t\", \"number\":1,\"rating\":0.0,\"tags\":[\"a\",null],\"lines\":[{\"count\":2},null]}";
+        assertTrue(standsFor(json, order -> order.cache = 1));
+        assertTrue(standsFor(json, order -> order.lines.set(0, new Line(null, 2, 0, null))));
+        List<Consumer<Order>> changes = List.of(order -> order.id = 1, order -> order.number = 2, order -> order.open = true,
+                order -> order.rating = -0.0, order -> order.rating = null, order -> order.text = "u", order -> order.colour = Colour.RED,
+                order -> order.tags[1] = "b", order -> order.tags = null, order -> order.lines.remove(1),
+                order -> order.lines = new LinkedList<>(order.lines), order -> order.lines.set(0, new Line(null, 2, -0.0, null)),
+                order -> order.lines.set(1, order.lines.get(0)));
+        for (int i = 0; i < changes.size(); i++) {
+            assertFalse(standsFor(json, changes.get(i)), "change " + i);
+        }
+        assertFalse(standsFor("{\"number\":1}", order -> { }), "the constructor has set the text");
+        assertFalse(standsFor("{\"text\":\"t\",\"number\":1,\"secret\":1}", order -> { }), "a member is unknown");
+        Original base = original(Types.POJO(Base.class), "{\"id\":0}");
+        assertFalse(base.encodes(base.value(), Types.ANY), "the type is another");
+        assertFalse(base.encodes(new Order(), Types.POJO(Base.class)), "the class is another");
     }
 
     @Test
