@@ -30,7 +30,7 @@ func TestSteps(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *harness.Cluster){
 		"counter": testCounter, "columns": testKafkaColumns, "kinds": testKindsOfState, "timers": testEventTimers, "windows": testWindows, "joins": testJoins,
 		"partitioning": testPartitioning, "elsewhere": testElsewhere, "large": testLargeState, "clock": testClock, "submitted": testSubmitted,
-		"source values": testSourceValues, "in advance": testAnswersInAdvance,
+		"source values": testSourceValues, "in advance": testAnswersInAdvance, "held": testHeldJoins,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -380,6 +380,55 @@ func testJoins(t *testing.T, c *harness.Cluster) {
 	p := newProgram(t, plan, fns).give(0, given{"a", "l1", 5}, given{"b", "l3", 6}, given{"a", "l2", 25}).give(1, given{"a", "r1", 2}, given{"a", "r2", 15}).finish(c)
 	for i, v := range cases {
 		same(t, p.lines(fmt.Sprint("print-", i)), v.want...)
+	}
+}
+
+// testHeldJoins has checkpoints, so that the joins hold values in memory. With the short interval, many values move into state. The
+// rows change often, so their timers fall between the values.
+func testHeldJoins(t *testing.T, c *harness.Cluster) {
+	var values, rows []given
+	var wantAsOf, wantInterval []string
+	for at := int64(10); at < 30_000; at++ {
+		key, version := fmt.Sprint(at%3), at/10*10
+		if at == version {
+			for k := range 3 {
+				rows = append(rows, given{fmt.Sprint(k), fmt.Sprint("r", at), at})
+			}
+		}
+		values = append(values, given{key, fmt.Sprint("v", at), at})
+		wantAsOf = append(wantAsOf, fmt.Sprintf("%s v%d r%d", key, at, version))
+		if at-version <= 4 {
+			wantInterval = append(wantInterval, wantAsOf[len(wantAsOf)-1])
+		}
+	}
+	joining := func(job, join, every, failing string) *program {
+		var mu sync.Mutex
+		latest := map[string]int64{}
+		return newProgram(t, fmt.Sprintf(`job_name: %q steps { given_source { watermarks {} } } steps { given_source { watermarks {} } }
+			steps { inputs { step: 0 partitioning: PARTITIONING_BY_KEY } inputs { step: 1 partitioning: PARTITIONING_BY_KEY argument: 1 } join { %s } }
+			steps { uid: "show" inputs { step: 2 } function { time: true } } steps { uid: "print" inputs { step: 3 } function { sink: true } }`, job, join),
+			functions{"show": func(r *record) error {
+				mu.Lock()
+				defer mu.Unlock()
+				if string(r.value) == failing || strings.Contains(join, "AS_OF") && r.time() < latest[string(r.key)] {
+					return errBad
+				}
+				latest[string(r.key)] = r.time()
+				var from int32
+				for _, n := range r.Records.Rights.Lengths[:r.index] {
+					from += n
+				}
+				r.emit(0, nil, fmt.Sprintf("%s %s %s", r.key, r.value, r.Records.Rights.Data[from:][:r.Records.Rights.Lengths[r.index]]))
+				return nil
+			}}).give(0, values...).give(1, rows...).set(parallelism, "2", interval, every, "restart-strategy.type", "none")
+	}
+	for i, every := range []string{"10 ms", "2 s"} {
+		same(t, joining(fmt.Sprint("held-as-of-", i), "kind: JOIN_KIND_TABLE_AS_OF", every, "").finish(c).lines("print"), wantAsOf...)
+		same(t, joining(fmt.Sprint("held-interval-", i), "kind: JOIN_KIND_INTERVAL lower_ms: -4", every, "").finish(c).lines("print"), wantInterval...)
+	}
+	end := joining("held-failing", "kind: JOIN_KIND_TABLE_AS_OF", "2 s", "v12345").start(c.Addresses()...)()
+	if !strings.Contains(end.Message, errBad.Error()) || !strings.Contains(end.Message, "at 12345") {
+		t.Errorf("expected the failure to name the time of its value, got %v", end)
 	}
 }
 

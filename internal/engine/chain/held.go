@@ -6,10 +6,10 @@ import (
 )
 
 // OwnsValues reports whether the operator may keep its input values beyond their record. That is so if each value was decoded from an edge
-// just for this operator, and if no record is ever undone. The simple mode does not qualify, because its values are encoded anyway.
+// just for this operator, and if no record is ever undone.
 func (op *Operator) OwnsValues() bool {
 	rt := op.Runtime
-	return rt != nil && rt.OperatorUID() == op.UID && len(rt.Inputs()) > 0 && !rt.CoPartitioned() && op.Task.Guard == nil && op.Task.Scheduler == nil
+	return rt != nil && rt.OperatorUID() == op.UID && len(rt.Inputs()) > 0 && !rt.CoPartitioned() && op.Task.Guard == nil
 }
 
 // RecordBytes returns the size that the current record had on its edge.

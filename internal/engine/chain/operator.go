@@ -150,6 +150,8 @@ func (op *Operator) OpenFunction(fn any) error {
 type OpaqueValues interface {
 	// Codec returns the statecodec.Codec for the values in a state.
 	Codec(state string) any
+	// Copier returns a func(*V) that gives an input value its own copy of its bytes. Nothing changes those bytes later.
+	Copier() any
 	// InLetter converts a state value to the form shown in a dead letter.
 	InLetter(state string, v any) any
 }

@@ -271,7 +271,11 @@ func (c *remoteFunction) call() error {
 	err := c.instance.Process(b, c)
 	if thrown, ok := errors.AsType[*chain.Failure](err); ok && c.task.failed == nil && c.op.Runtime.Err() == nil { // otherwise the failure belongs to another function
 		c.enter(thrown.Row)
-		return c.task.blame(err)
+		err = c.task.blame(err)
+		if f := c.task.failed; f != nil {
+			f.key, f.time = b.Rows[thrown.Row].Key, b.Times[thrown.Row]
+		}
+		return err
 	}
 	if err != nil {
 		return c.task.breaks(err)

@@ -54,7 +54,11 @@ func (j *rowJoin) Definition() *holdfastv1.OperatorDefinition {
 
 // Open gives the attempt its own copy of the join, and opens the copy.
 func (j *rowJoin) Open(op *chain.Operator) error {
-	op.Values = rowValues{op, map[string]string{window.LeftState: j.join.LeftType, window.RightState: j.join.RightType}}
+	values := rowValues{op, map[string]string{window.LeftState: j.join.LeftType, window.RightState: j.join.RightType}}
+	op.Values = values
+	if j.join.Kind == TableJoinAsOf {
+		op.Values = asOfValues{values}
+	}
 	j.rowJoiner = chain.Copy(j.rowJoiner)
 	return j.rowJoiner.Open(op)
 }

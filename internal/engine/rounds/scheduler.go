@@ -86,6 +86,9 @@ func (t *task) KeyedInput(b *chain.Builder, op *chain.Operator, call any) any {
 func (t *task) AddTimers(of *chain.Timing) {
 	of.FireSome = func(timers []workingcopy.Timer, domain slot.Domain) error { return t.fireBuiltIn(of, timers, domain) }
 	of.Independent = of.Op.Node.Definition().GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF
+	if of.Held != nil {
+		of.Held = heldInRounds{of.Held, t, of.Op}
+	}
 	t.hasUnits = true
 	if of.Op.Node.Definition().GetWindows() != nil {
 		t.windows[of.Op.Node] = of
@@ -107,6 +110,11 @@ func (t *task) fireBuiltIn(of *chain.Timing, timers []workingcopy.Timer, domain 
 			return from, err
 		}
 		for i := from; i < to; i++ {
+			if of.Op.Held != nil && domain == slot.EventTime {
+				if err := t.releaseBefore(of.Op, timers[i].Time()); err != nil {
+					return i, err
+				}
+			}
 			t.Record, t.Firing, t.OutputAt = i, &timers[i], chain.OutputTime{}
 			if err := of.RunFetched(timers[i], domain); err != nil {
 				return i, t.blame(err)

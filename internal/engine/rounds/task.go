@@ -51,6 +51,9 @@ type rowFailure struct {
 	index    int
 	operator string
 	err      error
+	// `key` and `time` are those of the row on which a function has failed. `key` is nil if that row has none.
+	key  []byte
+	time int64
 }
 
 // Collect implements slot.Task.
@@ -95,6 +98,9 @@ func (t *task) takeRecords(n, to int) (int, error) {
 // `fire` runs due timers of an operator. Each timer belongs to a different key. `begin` starts a range of these timers.
 func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.Domain, begin func(from, to int) (int, error)) error {
 	name := func(i int, e *slot.RecordError) *slot.RecordError {
+		if i == heldCause {
+			return t.failed.nameHeld(op, e)
+		}
 		return chain.FiringOf(timers[i], domain).Name(op, e)
 	}
 	return t.fireAs(timers, name, begin)
@@ -286,7 +292,7 @@ func (t *task) commit() error {
 func (t *task) enter(index int, time int64) {
 	t.Record, t.OutputAt = index, chain.OutputTime{Ms: time, Set: true}
 	if t.timers != nil {
-		t.Firing = &t.timers[index]
+		t.Firing = &t.timers[min(index, len(t.timers)-1)] // for heldCause, it only matters that some timer fires
 	}
 }
 
@@ -294,7 +300,7 @@ func (t *task) enter(index int, time int64) {
 // propagated error that has already ended the round.
 func (t *task) blame(err error) error {
 	if err != nil && t.failed == nil && t.broken == nil {
-		t.failed = &rowFailure{t.Record, t.RunningOperator(), err}
+		t.failed = &rowFailure{index: t.Record, operator: t.RunningOperator(), err: err}
 	}
 	return err
 }

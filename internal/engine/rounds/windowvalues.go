@@ -30,6 +30,22 @@ func (v rowValues) Codec(name string) any {
 	}
 }
 
+// blockBytes is the size of the blocks that hold the bytes of copied rows.
+const blockBytes = 32 << 10
+
+// Copier returns a function that keeps what a state would keep of a row: its key and its value, which is never null.
+func (rowValues) Copier() any {
+	var block []byte
+	return func(r *Row) {
+		keyBytes, size := len(r.Key), len(r.Key)+len(r.Value)
+		if block == nil || size > cap(block) {
+			block = make([]byte, 0, max(size, blockBytes))
+		}
+		both := append(append(block, r.Key...), r.Value...)
+		*r, block = Row{Key: both[:keyBytes:keyBytes], Value: both[keyBytes:size:size]}, both[size:]
+	}
+}
+
 func (v rowValues) InLetter(name string, kept any) any {
 	typ := v.types[name]
 	switch kept := kept.(type) {

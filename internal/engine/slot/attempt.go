@@ -271,7 +271,11 @@ func (a *attempt) loop(ctx context.Context) error {
 			a.time.source.tell(false)
 		}
 		a.shareTotals()
-		timer.Reset(min(a.memory.shrinkWhileIdle(), until(a.flushTime()), until(a.time.source.due()), until(a.totalsDue())))
+		nextShrink, shrinkErr := a.shrinkWhileIdle()
+		if shrinkErr != nil {
+			return shrinkErr
+		}
+		timer.Reset(min(nextShrink, until(a.flushTime()), until(a.time.source.due()), until(a.totalsDue())))
 		var p *polled
 		a.slot.session.progress.turn(a.waitsFor())
 		select {

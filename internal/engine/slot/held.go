@@ -10,6 +10,8 @@ import (
 type Holder interface {
 	// Spill moves all held values into state. It emits nothing, and fetches nothing.
 	Spill() error
+	// Bytes returns the size of the held values.
+	Bytes() int
 }
 
 // Due describes held values that become due in event time, as timers do.
@@ -29,7 +31,7 @@ func (rt *Runtime) AddHolder(h Holder) { rt.a.holders = append(rt.a.holders, h) 
 // MayHold reports whether a Holder may keep values of the given total size.
 func (rt *Runtime) MayHold(bytes int) bool {
 	a := rt.a
-	return bytes <= min(holdBytes, a.slot.cfg.WorkingCopyBytes/4) && a.checkpoints() && rt.Divides() && !a.reports.on && !a.memory.tight
+	return bytes <= min(holdBytes, a.memory.room/4) && a.checkpoints() && rt.Divides() && !a.reports.on && !a.memory.tight
 }
 
 // `spill` moves all held values into state.
@@ -47,12 +49,18 @@ func (a *attempt) spill() error {
 
 // `evict` shrinks the working copy to its limit. The caller must not hold any entry across the call.
 func (a *attempt) evict() error {
-	if a.store.Full() {
+	a.memory.held = 0
+	for _, h := range a.holders {
+		a.memory.held += h.Bytes()
+	}
+	a.memory.resize()
+	if a.store.Full() || a.memory.account != nil && a.memory.held > a.memory.room/2 {
 		if err := a.spill(); err != nil {
 			return err
 		}
+		a.memory.held = 0
 	}
-	a.memory.evict()
+	a.memory.shrink()
 	return nil
 }
 

@@ -24,33 +24,47 @@ type memoryShare struct {
 	evictedTo int
 	// `tight` is set if the last eviction left so little room that the next one will follow soon.
 	tight bool
+	// `room` is the memory that the working copy and held values may use together. `held` is the last known size of those values.
+	room, held int
 }
 
 // `evict` shrinks the working copy to the configured size or, in the simple mode, to the memory that the node grants. The caller
 // must not hold any entry across the call.
 func (m *memoryShare) evict() {
-	if m.account != nil {
-		cfg := m.cfg
-		room := int(m.account.Room(int64(cfg.WorkingCopyBytes)))
-		m.store.SetMaxBytes(room)
-		m.flusher.mostBytes = cfg.DirtyBytes
-		if room < cfg.WorkingCopyBytes { // unflushed changes cannot be evicted
-			m.flusher.mostBytes = min(cfg.DirtyBytes, max(room/2, leastDirtyBytes))
-		}
+	m.resize()
+	m.shrink()
+}
+
+// `resize` gives a working copy in a node the size that the node grants.
+func (m *memoryShare) resize() {
+	cfg := m.cfg
+	m.room = int(m.account.Room(int64(cfg.WorkingCopyBytes)))
+	if m.account == nil {
+		return
 	}
+	m.store.SetMaxBytes(max(m.room-m.held, m.room/2))
+	m.flusher.mostBytes = cfg.DirtyBytes
+	if m.room < cfg.WorkingCopyBytes { // unflushed changes cannot be evicted
+		m.flusher.mostBytes = min(cfg.DirtyBytes, max(m.room/2, leastDirtyBytes))
+	}
+}
+
+// `shrink` evicts the entries that exceed the working copy's size.
+func (m *memoryShare) shrink() {
 	evicts := m.store.Full()
 	m.store.Evict()
 	m.tight = (evicts || m.tight) && m.store.Tight()
 	m.evictedTo = m.store.Bytes()
-	m.account.Set(int64(m.evictedTo))
+	m.account.Set(int64(m.evictedTo + m.held))
 }
 
 // evictInNode evicts entries from a working copy that runs in a node. It is called after each run, because the values of a whole
 // batch may exceed the node's memory.
-func (m *memoryShare) evictInNode() {
-	if m.account != nil {
-		m.evict()
+func (a *attempt) evictInNode() error {
+	if a.memory.account == nil {
+		return nil
 	}
+	return a.evict()
 }
 
 // `grown` returns the number of bytes that the last run has added to a working copy in a node. Runs are kept short enough to fit
@@ -66,12 +80,11 @@ func (m *memoryShare) grown() int {
 const idleShrink = time.Second
 
 // shrinkWhileIdle releases memory that other jobs on the node need, and returns the time until the next check.
-func (m *memoryShare) shrinkWhileIdle() time.Duration {
-	if m.account == nil || m.store.Bytes() <= leastDirtyBytes {
-		return time.Hour
+func (a *attempt) shrinkWhileIdle() (time.Duration, error) {
+	if m := &a.memory; m.account == nil || m.store.Bytes()+m.held <= leastDirtyBytes {
+		return time.Hour, nil
 	}
-	m.evict()
-	return idleShrink
+	return idleShrink, a.evict()
 }
 
 // awaitLargeRecords stops reading ahead while the poller holds memory that the node granted for a large record. It frees the batch

@@ -118,7 +118,9 @@ func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 			took += time.Since(began)
 		}
 		a.runs.adapt(to-from, took)
-		a.memory.evictInNode()
+		if err := a.evictInNode(); err != nil {
+			return err
+		}
 		from = to
 	}
 	a.task.Reset()

@@ -36,7 +36,8 @@ type Timed struct {
 	// operator without timers.
 	LookUp func(timers []workingcopy.Timer) error
 	Fire   func(timer workingcopy.Timer, domain Domain) error
-	// FireSome, if set, replaces LookUp and Fire. It runs several timers at once, each for a different key.
+	// FireSome, if set, replaces LookUp and Fire. It runs several timers at once, each for a different key. It also releases the
+	// held values that are due between those timers.
 	FireSome func(timers []workingcopy.Timer, domain Domain) error
 	// Held is nil unless the operator holds values that become due as timers do.
 	Held Due

@@ -127,6 +127,14 @@ func (t *timing) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bo
 	if err := t.a.betweenRecords(ctx); err != nil {
 		return err
 	}
+	if o.heldDue(domain) {
+		if o.DataTime < timers.Reached() { // a value may have to go through state, and its timer must not come after later ones
+			return t.a.spill()
+		}
+		if released, err := t.releaseHeld(o); released || err != nil {
+			return err
+		}
+	}
 	t.upcoming = t.upcoming[:0]
 	keys := map[string]struct{}{}
 	for len(t.upcoming) < t.a.runs.most {
@@ -150,10 +158,10 @@ func (t *timing) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bo
 	}
 	t.fired += len(t.upcoming)
 	t.a.runs.adapt(len(t.upcoming), time.Since(began))
-	if !inRun {
-		t.a.memory.evictInNode()
+	if inRun {
+		return nil
 	}
-	return nil
+	return t.a.evictInNode()
 }
 
 // lookUpTimers brings the state of the upcoming timers into the working copy.

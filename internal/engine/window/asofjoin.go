@@ -61,7 +61,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 	if j.inputs, err = provisional.OpenInputs(op); err != nil {
 		return err
 	}
-	if !j.inputs.Exist() {
+	// Results with stamps go through state. A round of the simple mode could not fire their timers in order.
+	if !j.inputs.Exist() && (op.Values == nil || !j.stamps.Stamps()) {
 		j.held = newHeldByTime(op, j.storeHeld, j.joinHeld)
 	}
 	return nil

@@ -13,8 +13,8 @@ import (
 // still needed at a cut. Values are numbered from 1.
 type held[V any] struct {
 	op *chain.Operator
-	// `unshare` keeps the program's function from changing a held value.
-	unshare func(*V)
+	// `own` separates a new value from its record. `unshare` keeps the program's function from changing a held value.
+	own, unshare func(*V)
 	// `store` puts a value of the current key into state, unless the join no longer needs it.
 	store func(at int64, v V) error
 	// `first` is the number of the first value in chunks[0], and `next` is the number that the next value gets.
@@ -46,11 +46,16 @@ const chunkValues, largestHeld = 256, 16 << 10
 // newHeld returns nil if the operator cannot hold values of type V.
 func newHeld[V any](op *chain.Operator, store func(at int64, v V) error) *held[V] {
 	unshare := statecodec.Unsharer[V]()
-	if unshare == nil || !op.OwnsValues() {
+	own := unshare
+	if op.Values != nil {
+		own, _ = op.Values.Copier().(func(*V))
+		unshare = func(*V) {}
+	}
+	if own == nil || !op.OwnsValues() {
 		return nil
 	}
 	overhead := int(reflect.TypeFor[heldValue[V]]().Size()) + len(op.Tables)*int(reflect.TypeFor[workingcopy.Entry]().Size())
-	return &held[V]{op: op, unshare: unshare, store: store, first: 1, next: 1, overhead: overhead}
+	return &held[V]{op: op, own: own, unshare: unshare, store: store, first: 1, next: 1, overhead: overhead}
 }
 
 // `add` holds the value of the current record, and returns the value's number. It returns 0 if there is no room.
@@ -66,7 +71,7 @@ func (h *held[V]) add(at int64, link uint64, v *V) (number uint64) {
 	c := h.chunks[len(h.chunks)-1]
 	value := &c.values[index]
 	value.at, value.link, value.v = at, link, *v
-	h.unshare(&value.v)
+	h.own(&value.v)
 	c.entries = append(c.entries, h.op.Current...)
 	c.latest = max(c.latest, at)
 	c.bytes += size
@@ -110,6 +115,9 @@ func (h *held[V]) discard(through int64) {
 		h.spare.Put(c)
 	}
 }
+
+// Bytes implements slot.Holder.
+func (h *held[V]) Bytes() int { return h.bytes }
 
 // Spill implements slot.Holder.
 func (h *held[V]) Spill() error {
