@@ -114,9 +114,7 @@ func derived[T any]() (Codec[T], error) {
 	first := func(b []byte) (T, []byte, error) {
 		*room = zero // a panic may have left a partial value
 		*r = reader{b: b}
-		for i := range leaves {
-			leaves[i].read(r, leaves[i].value)
-		}
+		readLeaves(r, leaves)
 		v := *room
 		*room = zero
 		return v, r.b, r.err
@@ -126,9 +124,7 @@ func derived[T any]() (Codec[T], error) {
 		Encode: func(dst []byte, v T) ([]byte, error) {
 			*room = v
 			*w = writer{b: dst}
-			for i := range leaves {
-				leaves[i].write(w, leaves[i].value)
-			}
+			writeLeaves(w, leaves)
 			*room = zero
 			return w.b, w.err
 		},
@@ -190,15 +186,19 @@ func (r *reader) advance(n int) {
 }
 
 func (r *reader) uvarint() uint64 {
+	if len(r.b) > 0 && r.b[0] < 0x80 {
+		v := r.b[0]
+		r.b = r.b[1:]
+		return uint64(v)
+	}
 	v, n := binary.Uvarint(r.b)
 	r.advance(n)
 	return v
 }
 
 func (r *reader) varint() int64 {
-	v, n := binary.Varint(r.b)
-	r.advance(n)
-	return v
+	zigzag := r.uvarint()
+	return int64(zigzag>>1) ^ -int64(zigzag&1)
 }
 
 // `bytes` reads a byte string. The result points into the message, so the caller must copy the result.
