@@ -10,6 +10,8 @@ const (
 	// cacheSlots is the maximum number of values in a cache, and cacheBytes is the maximum total size of their encodings.
 	cacheSlots = 1024
 	cacheBytes = 1 << 20
+	// After mostMisses misses in a row, the next restingReads reads skip the cache.
+	mostMisses, restingReads = 2 * cacheSlots, 16 * cacheSlots
 )
 
 // A `cache` holds decoded values, keyed by their encodings. Because lookups are by content, entries never become stale, so undo,
@@ -18,6 +20,8 @@ type cache[T any] struct {
 	seed  maphash.Seed
 	slots []cached[T]
 	bytes int
+	// `misses` counts the reads since the last hit.
+	misses int
 	copier[T]
 }
 
@@ -40,8 +44,12 @@ func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	recent := &cache[T]{seed: maphash.MakeSeed(), copier: newCopier[T]()}
 	encode, decode := c.Encode, c.Decode
 	c.Decode = func(b []byte) (T, error) {
+		if recent.misses = (recent.misses + 1) % (mostMisses + restingReads); recent.misses > mostMisses {
+			return decode(b)
+		}
 		slot, hash := recent.slot(b)
 		if len(b) > 0 && bytes.Equal(slot.encoded, b) {
+			recent.misses = 0
 			if !slot.shares {
 				return slot.value, nil
 			}
