@@ -104,7 +104,7 @@ func (x *Index) readOn(st Store) error {
 	if x.next.len() > x.kept {
 		x.dropAsked()
 	}
-	limit := max(leastRead, x.kept/len(x.through))
+	limit := max(leastRead, x.kept/x.unreadGroups())
 	for i, through := range x.through {
 		if through != x.least {
 			continue
@@ -141,6 +141,17 @@ func (x *Index) readOn(st Store) error {
 	}
 	x.least = slices.Min(x.through)
 	return nil
+}
+
+// unreadGroups returns the number of key groups that may have more timers, which is at least 1 whenever readOn is called. If a few hot
+// keys have all timers, their groups thus get all the room.
+func (x *Index) unreadGroups() (n int) {
+	for _, through := range x.through {
+		if through != everything {
+			n++
+		}
+	}
+	return n
 }
 
 func (x *Index) take(t timer) {
