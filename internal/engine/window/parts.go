@@ -91,15 +91,45 @@ func (f PartFormat) IsReplaced(p Part) bool {
 
 const sessionFields = 2
 
-// `find` returns the offset of a slice's accumulator in b, or a negative number if there is none. It searches only unchanged parts
-// with numeric accumulators.
-func (f PartFormat) find(b []byte, start int64) int {
-	for at := len(b) - 2*NumberBytes; at >= 0; at -= 2 * NumberBytes {
-		if int64(binary.LittleEndian.Uint64(b[at:])) == start<<1 {
-			return at + NumberBytes
+// `seek` returns the offset in b of the first slice that starts at or after the given time. A damaged part ends the search.
+func (f PartFormat) seek(b []byte, start int64) int {
+	if !f.numbers {
+		rest := b
+		for len(rest) > 0 {
+			p, next, err := f.Next(rest)
+			if err != nil || p.Start >= start {
+				break
+			}
+			rest = next
+		}
+		return len(b) - len(rest)
+	}
+	low, high := 0, len(b)/numberSlice
+	for low < high {
+		middle := int(uint(low+high) >> 1)
+		if int64(binary.LittleEndian.Uint64(b[middle*numberSlice:]))>>1 < start {
+			low = middle + 1
+		} else {
+			high = middle
 		}
 	}
-	return -1
+	return low * numberSlice
+}
+
+// numberSlice is the size of a slice whose accumulator is a number.
+const numberSlice = 2 * NumberBytes
+
+// `find` returns the offset of a slice's accumulator in b, or a negative number if there is none. It finds only unchanged parts
+// with numeric accumulators.
+func (f PartFormat) find(b []byte, start int64) int {
+	at := len(b) - numberSlice // most values belong to the newest slice
+	if at > 0 && int64(binary.LittleEndian.Uint64(b[at:])) != start<<1 {
+		at = f.seek(b, start)
+	}
+	if at < 0 || at+numberSlice > len(b) || int64(binary.LittleEndian.Uint64(b[at:])) != start<<1 {
+		return -1
+	}
+	return at + NumberBytes
 }
 
 // StoredParts reads and writes the current key's parts in a state of the operator.
@@ -110,6 +140,8 @@ type StoredParts struct {
 	// `replaced` holds the sessions of the key whose results a revision will replace. Load reads these sessions from state, and
 	// Save writes them back.
 	replaced []Window
+	// `before` and `after` are the numbers of bytes around the parts that were loaded, which Save leaves unchanged.
+	before, after int
 	// The following buffers are reused.
 	parts         []Part
 	held, scratch []byte
@@ -122,6 +154,30 @@ func (o *StoredParts) Load() ([]Part, error) {
 		return nil, err
 	}
 	held, _ := e.Value()
+	o.before, o.after = 0, 0
+	return o.decode(held)
+}
+
+// loadSlices is like Load, but only for the slices that start from `from` through `through`, and for the next slice. It thus
+// costs a key with many open windows little more than a key with few.
+func (o *StoredParts) loadSlices(from, through int64) ([]Part, error) {
+	e, err := o.Op.Entry(o.Index)
+	if err != nil {
+		return nil, err
+	}
+	held, _ := e.Value()
+	begin := o.Format.seek(held, from)
+	after := held[begin+o.Format.seek(held[begin:], Later(through, 1)):]
+	if len(after) > 0 {
+		if _, after, err = o.Format.Next(after); err != nil {
+			return nil, o.Op.StateError(o.Index, "read", err)
+		}
+	}
+	o.before, o.after = begin, len(after)
+	return o.decode(held[begin : len(held)-len(after)])
+}
+
+func (o *StoredParts) decode(held []byte) (_ []Part, err error) {
 	o.held, o.parts, o.replaced = append(o.held[:0], held...), o.parts[:0], o.replaced[:0]
 	for b := o.held; len(b) > 0; {
 		var p Part
@@ -137,13 +193,13 @@ func (o *StoredParts) Load() ([]Part, error) {
 	return o.parts, nil
 }
 
-// Save stores the parts of the current key.
+// Save stores the parts of the current key in place of those that were loaded.
 func (o *StoredParts) Save(parts []Part) error {
 	e, err := o.Op.Entry(o.Index)
 	if err != nil {
 		return err
 	}
-	if len(parts) == 0 && len(o.replaced) == 0 {
+	if len(parts)+len(o.replaced)+o.before+o.after == 0 {
 		e.Delete()
 		return nil
 	}
@@ -158,9 +214,14 @@ func (o *StoredParts) Save(parts []Part) error {
 		}
 		o.scratch = o.Format.append(o.scratch, note)
 	}
-	if err := o.Op.Runtime.CheckPieced(len(o.scratch)); err != nil {
+	if err := o.Op.Runtime.CheckPieced(o.before + len(o.scratch) + o.after); err != nil {
 		return o.Op.StateError(o.Index, "write", fmt.Errorf("the open windows of a key: %w", err))
 	}
-	e.Put(o.scratch)
+	if o.before+o.after == 0 {
+		e.Put(o.scratch)
+		return nil
+	}
+	held, _ := e.Value()
+	e.Splice(o.before, len(held)-o.after, o.scratch)
 	return nil
 }

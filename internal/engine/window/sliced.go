@@ -35,7 +35,11 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	if s.givenUp(last, horizon) {
 		return false, nil
 	}
-	parts, err := s.Load()
+	from, through := slice.Start, slice.Start
+	if slice.Fires(reached) { // its windows may emit results
+		from, through = math.MinInt64, last.MaxTime()
+	}
+	parts, err := s.loadRange(from, through)
 	if err != nil {
 		return true, err
 	}
@@ -55,6 +59,14 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 		err = s.again(parts, at, reached, horizon)
 	}
 	return true, err
+}
+
+// loadRange returns at least the slices that start in a range of time, and the next one.
+func (s *slicedWindows[T, V]) loadRange(from, through int64) ([]Part, error) {
+	if s.deferred != nil { // it may change the parts between loading and saving
+		return s.Load()
+	}
+	return s.loadSlices(from, through)
 }
 
 // partOf finds the part of the slice that begins at the given start, and adds an empty part if there is none.
@@ -129,6 +141,13 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	if place < 0 {
 		return false, nil
 	}
+	if len(held) > fewSlices*numberSlice {
+		s.scratch, err = s.accumulate(s.scratch[:0], held[place:place+NumberBytes], v, at)
+		if err == nil {
+			e.Splice(place, place+NumberBytes, s.scratch)
+		}
+		return true, err
+	}
 	s.scratch = append(s.scratch[:0], held...)
 	acc := s.scratch[place : place+NumberBytes : place+NumberBytes]
 	if _, err = s.accumulate(acc[:0], acc, v, at); err == nil {
@@ -136,6 +155,9 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	}
 	return true, err
 }
+
+// fewSlices is the number of slices up to which copying them all is quicker than splicing.
+const fewSlices = 8
 
 // `again` handles the windows that were already complete when a value arrived, but have not expired. A window that is within the
 // allowed lateness emits a result immediately. Any other window is revised.
@@ -216,7 +238,11 @@ func (s *slicedWindows[T, V]) next(start, reached int64) int64 {
 }
 
 func (s *slicedWindows[T, V]) over(at int64, byData bool) error {
-	parts, err := s.Load()
+	closedBy, horizon := at, min(at, s.horizon())
+	if byData {
+		closedBy = s.reached()
+	}
+	parts, err := s.loadRange(math.MinInt64, max(at, closedBy)) // later slices have their own timers
 	if err != nil {
 		return err
 	}
@@ -233,10 +259,6 @@ func (s *slicedWindows[T, V]) over(at int64, byData bool) error {
 	}
 	if err != nil || len(parts) == 0 {
 		return err
-	}
-	closedBy, horizon := at, min(at, s.horizon())
-	if byData {
-		closedBy = s.reached()
 	}
 	next, kept, closed := int64(math.MaxInt64), parts[:0], closedParts{}
 	for _, p := range parts {

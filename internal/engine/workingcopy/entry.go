@@ -1,5 +1,7 @@
 package workingcopy
 
+import "slices"
+
 // Entry is one key of one state. It is valid until the next Evict.
 type Entry struct {
 	*line
@@ -67,6 +69,29 @@ func (e Entry) Put(value []byte) {
 		return
 	}
 	e.change(value, true)
+}
+
+// Splice replaces the bytes from `from` to `to` of a loaded entry's value with b. A large value is copied only for its first change
+// after a flush, unless changes can be undone.
+func (e Entry) Splice(from, to int, b []byte) {
+	s, value := e.table.store, e.valueBytes()
+	size := len(value) - (to - from) + len(b)
+	if e.gen <= s.sealedGen || e.valueLen != beyond || size <= inlineValue || s.journal != nil {
+		s.scratch = append(append(append(s.scratch[:0], value[:from]...), b...), value[to:]...)
+		e.Put(s.scratch)
+		return
+	}
+	o := e.spill()
+	if from == 0 && len(b) <= to { // the rest stays where it is
+		o.value = value[to-len(b):]
+		copy(o.value, b)
+	} else {
+		o.value = slices.Replace(value, from, to, b...)
+	}
+	s.bytes += cap(o.value) - cap(value)
+	s.unflushed += size - len(value)
+	delete(s.sent, e.line) // the new value begins with its first piece
+	e.used = true
 }
 
 // Delete removes the value of a loaded entry. It does nothing if there is no value.

@@ -202,6 +202,13 @@ func (m *model) change(t *rapid.T) {
 		return
 	}
 	v := rapid.SampledFrom([]string{"", "x", "yy", "zzz", "a value that is too long for a line"}).Draw(t, "value")
+	if old := m.truth[k]; e.found && rapid.Bool().Draw(t, "splice") {
+		from := rapid.IntRange(0, len(old)).Draw(t, "from")
+		to := rapid.IntRange(from, len(old)).Draw(t, "to")
+		e.Splice(from, to, []byte(v))
+		m.truth[k] = old[:from] + v + old[to:]
+		return
+	}
 	e.Put([]byte(v))
 	m.truth[k] = v
 }
