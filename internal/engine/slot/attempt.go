@@ -139,6 +139,9 @@ func (a *attempt) run(ctx context.Context) {
 	}
 	a.memory.account = a.slot.cfg.Memory.Open(a.slot.cfg.JobID, budget.WorkingCopies)
 	defer a.memory.account.Close()
+	if a.memory.account == nil { // a node must keep to its budget
+		a.store.KeepHotMaps()
+	}
 	a.memory.evict()
 	a.probe = probe.NewAttempt(ctx, a.slot.session.samples, a.log)
 	a.slot.session.probe.Store(a.probe)

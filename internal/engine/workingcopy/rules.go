@@ -39,6 +39,8 @@ type detail struct {
 	// `large` is set if a map has ever been so large that the host may have divided the map. Replacing such a map costs the host a
 	// scan.
 	large bool
+	// usedAt is the value of Store.evictions when the entry was last found to be in use.
+	usedAt uint32
 	// `cells` holds the content of a known map, or the cached entries of a divided map. `size` is the size of the encoded cells.
 	cells *cells
 	size  int

@@ -31,8 +31,11 @@ type Store struct {
 	wants        []Entry
 	parts        []*Part // wanted parts of divided lists, maps and values
 	// `sent` holds, for each value that is sent in pieces, the number of bytes sent so far.
-	sent         map[*line]int
-	hand         hand
+	sent map[*line]int
+	hand hand
+	// `evictions` counts the calls of Evict that found the store full.
+	evictions    uint32
+	keepsHotMaps bool
 	pendingCount int // entries in dirty and sealed lists, some of them twice
 	scratch      []byte
 	// timerBytes is the buffer for the newest timers. dueTimers and timerOrder are buffers for sorting timers.
@@ -116,6 +119,7 @@ func (s *Store) Evict() {
 	if s.startedEmpty && s.evictVacant() {
 		return
 	}
+	s.evictions++
 	lines := 0
 	for _, t := range s.tables {
 		lines += t.lines.made
@@ -126,12 +130,32 @@ func (s *Store) Evict() {
 		case !c.live:
 		case c.used:
 			c.used = false
-		case s.clean(c):
+			s.noteUse(Entry{c, t})
+		case s.clean(c) && !s.spares(Entry{c, t}):
 			s.startedEmpty = false
 			t.remove(n)
 		}
 	}
 }
+
+// sparedEvictions is the number of calls of Evict for which a large map is kept after its last use.
+const sparedEvictions = 4
+
+func (s *Store) noteUse(e Entry) {
+	if d := e.detail(); d != nil {
+		d.usedAt = s.evictions
+	}
+}
+
+// `spares` reports whether an entry is a large map in use. Evicting such a map would save no memory at the peak, because the next
+// batch would fetch all of it again.
+func (s *Store) spares(e Entry) bool {
+	d := e.detail()
+	return s.keepsHotMaps && d != nil && d.known && d.size > operandBytes && s.evictions-d.usedAt < sparedEvictions
+}
+
+// KeepHotMaps lets large maps stay above the store's limit while they are in use.
+func (s *Store) KeepHotMaps() { s.keepsHotMaps = true }
 
 // `advance` moves the clock's hand to the next line. The store must have at least one line.
 func (s *Store) advance() (*Table, uint32) {
