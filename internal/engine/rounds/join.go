@@ -11,7 +11,10 @@ func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j J
 	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, Join: func(l Row, r *Row) (Row, error) {
 		more := &More{Has: HasRight}
 		if r != nil {
-			more.Right = append([]byte{}, r.Value...)
+			more.Right = r.Value
+		}
+		if r != nil && r.Value == nil { // null would mean that there is no partner
+			more.Right = []byte{}
 		}
 		return Row{Key: l.Key, Value: l.Value, More: more}, nil
 	}}

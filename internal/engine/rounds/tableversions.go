@@ -17,7 +17,24 @@ func (v asOfValues) Codec(name string) any {
 	if name != window.RightState {
 		return v.rowValues.Codec(name)
 	}
-	return statecodec.Codec[[]Row]{Name: "json", Mutable: true, Encode: jsoncodec.Append[[]Row], Decode: decodeVersion}
+	return statecodec.Codec[[]Row]{Name: "json", Mutable: true, Encode: jsoncodec.Append[[]Row], Decode: new(lastVersion).decode}
+}
+
+// lastVersion holds the version that was decoded last, which the next value of a hot key needs again. No caller changes a version.
+type lastVersion struct {
+	stored []byte
+	rows   []Row
+}
+
+func (v *lastVersion) decode(stored []byte) ([]Row, error) {
+	if v.rows != nil && bytes.Equal(stored, v.stored) {
+		return v.rows, nil
+	}
+	rows, err := decodeVersion(stored)
+	if err == nil && len(stored) <= blockBytes {
+		v.stored, v.rows = append(v.stored[:0], stored...), rows
+	}
+	return rows, err
 }
 
 // decodeVersion decodes a version of a row. The join does that for each value, so the usual form takes no parser.
