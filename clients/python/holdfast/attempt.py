@@ -20,6 +20,7 @@ from .divided import Pages
 from .errors import USER_CODE, Failure, StateError, TooLargeError
 from .eventtime import TELL_EVERY, DueRequest, EventTime
 from .failures import failure, fitted
+from .headstart import HeadStart
 from .inputs import Inputs
 from .keys import VOTERS
 from .pace import Pace
@@ -78,6 +79,7 @@ class Home(Protocol):
     program: Program
     inbox: Inbox
     limits: cluster.Limits
+    head_start: HeadStart
     divides: bool
     looks_at_sizes: bool
     stopping: bool
@@ -172,7 +174,7 @@ class Attempt:
     def _begin_time(self) -> None:
         task = self.task
         if task.event_time or task.time.next() <= END_OF_TIME:
-            self.time = EventTime(task, self.poller, self.link, self.inbox, self.end_batch)
+            self.time = EventTime(task, self.poller, self.link, self.inbox, self.end_batch, self.slot.head_start)
             task.ask_due, task.ask_in_record, task.time.pause = self._ask_due, self._ask_due_in_record, self._pause
             self.checkpoints.tell_time, self.checkpoints.time_ended = self.time.tell, self.time.may_drain
 
@@ -409,7 +411,7 @@ class Attempt:
         return bool(self.checkpoints.halted) or self._full() or self.copy.dirty_bytes() >= DIRTY_BYTES
 
     def _paused(self) -> bool:
-        """Reports whether the source waits for others in its alignment group."""
+        """Reports whether the source waits for others in its alignment group, or for a table."""
         return self.time is not None and self.time.paused()
 
     def _full(self) -> bool:

@@ -10,6 +10,7 @@ from typing import Any
 
 from ._proto import operator_pb2 as pb
 from .codec import split
+from .headstart import HeadStart
 from .inputs import Inputs
 from .poller import Batch, Poller
 from .positions import Split
@@ -55,7 +56,7 @@ class Ahead:
 class SourceTimes:
     """The event-time progress of a source."""
 
-    def __init__(self, task: Task, poller: Poller, link: Link) -> None:
+    def __init__(self, task: Task, poller: Poller, link: Link, head_start: HeadStart) -> None:
         self._task, self._poller, self._link = task, poller, link
         self._times = SplitTimes(task, task.uid, task.out_of_orderness)
         self._told: dict[int, tuple[Newest | None, bool]] = {}
@@ -65,6 +66,13 @@ class SourceTimes:
         self._loads = task.is_table  # reports nothing until the table is read, so that its join waits
         self.paused = False  # the source is too far ahead of its alignment group (15.7)
         self._ahead: deque[Ahead] = deque()
+        self._head_start, self._began = head_start, time.monotonic()
+        if self._loads:
+            head_start.extend(self._began)
+
+    def waits(self) -> bool:
+        """Reports whether the source must pause reading, for its alignment group or for a table."""
+        return self.paused or not self._task.is_table and self._head_start.lasts()
 
     def take(self, mark: pb.Watermark) -> None:
         """Handles the fields of a watermark other than its time."""
@@ -90,6 +98,8 @@ class SourceTimes:
     def note(self, start: int, stop: int) -> None:
         """Notes the timestamps of processed records of the current batch."""
         self._times.note(start, stop)
+        if self._loads:
+            self._head_start.extend(self._began)
 
     def wait(self) -> float:
         """Returns the seconds until there may be something to report. A split can cease to count as fully read although no record
@@ -130,10 +140,12 @@ def _split_time(split: int, newest: Newest | None, at_end: bool) -> pb.SplitTime
 class EventTime:
     """Fires timers and passes watermarks on. All of that happens between two records."""
 
-    def __init__(self, task: Task, poller: Poller | Inputs, link: Link, inbox: Inbox, flush: Callable[[], None]) -> None:
+    def __init__(
+        self, task: Task, poller: Poller | Inputs, link: Link, inbox: Inbox, flush: Callable[[], None], start: HeadStart
+    ) -> None:
         self._keeper: Timekeeper = task.time
         self._task, self._link, self._inbox, self._flush = task, link, inbox, flush
-        self._source = SourceTimes(task, poller, link) if task.event_time and isinstance(poller, Poller) else None
+        self._source = SourceTimes(task, poller, link, start) if task.event_time and isinstance(poller, Poller) else None
         self._passed: pb.WatermarkPassed | None = None  # the newest
         self._advancing = False  # set while the timers of a watermark fire
         self._keeper.events = inbox.events
@@ -220,7 +232,7 @@ class EventTime:
 
     def paused(self) -> bool:
         """Reports whether the source must pause reading."""
-        return self._source is not None and self._source.paused
+        return self._source is not None and self._source.waits()
 
     def ended(self) -> bool:
         """Reports whether the final watermark has passed, if the job uses event time."""

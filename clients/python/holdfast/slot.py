@@ -14,6 +14,7 @@ from ._proto import operator_pb2 as pb
 from .attempt import Attempt, Program
 from .failures import failed
 from .functiontimes import FunctionTimes
+from .headstart import HeadStart
 from .loglines import LogLines
 from .nodes import Nodes
 from .readiness import Readiness
@@ -38,6 +39,7 @@ class Config:
     program: Program
     readiness: Readiness
     log_lines: LogLines = dataclasses.field(default_factory=LogLines)
+    head_start: HeadStart = dataclasses.field(default_factory=HeadStart)
 
 
 class Slot:
@@ -60,6 +62,7 @@ class Slot:
         self._attempt: Attempt | None = None
         self.session.progress, self.session.report, self.session.peek = self._progress, self._report, self._peek
         self._readiness, self._log_lines = config.readiness, config.log_lines
+        self.head_start = config.head_start
 
     def stop(self) -> None:
         """Ends the slot after the current record. Any thread may call this method."""

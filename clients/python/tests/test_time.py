@@ -15,6 +15,7 @@ from holdfast._proto import error_pb2 as errors
 from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
 from holdfast.eventtime import SourceTimes
+from holdfast.headstart import HeadStart
 from holdfast.positions import Positions
 from holdfast.session import Session
 from holdfast.timerkeys import TimerKey
@@ -340,7 +341,7 @@ def test_source_of_a_table_tells_no_time_before_it_is_read():
     poller = SimpleNamespace(positions=positions, ends=dict, at_ends=lambda: positions.at_ends({("t", 0): 5, ("t", 1): 0}))
     poller.splits_added = lambda: False
     link = SimpleNamespace(send=lambda message: sent.append([(split.split, split.at_end) for split in message.source_times.splits]))
-    times = SourceTimes(SimpleNamespace(is_table=True, uid="t", out_of_orderness=None, totals=Totals()), poller, link)
+    times = SourceTimes(SimpleNamespace(is_table=True, uid="t", out_of_orderness=None, totals=Totals()), poller, link, HeadStart())
     times.tell()
     positions.reach({("t", 0): 5})
     times.tell()
