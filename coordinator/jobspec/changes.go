@@ -19,11 +19,10 @@ func checkChanges(s *holdfastv1.JobSpec) *holdfastv1.Error {
 			origin, field := origins[in.OperatorUid], fmt.Sprintf("operators[%q].inputs", o.Uid)
 			switch kind := o.Definition.GetKind(); {
 			case origin == "":
-			case in.Partitioning == holdfastv1.Partitioning_PARTITIONING_REBALANCE && o.Parallelism > 1:
+			case in.Partitioning == holdfastv1.Partitioning_PARTITIONING_REBALANCE && (o.Parallelism > 1 || o.AutoParallelism):
 				return invalid(field, fmt.Sprintf("the changes of source %q would be dealt out to the subtasks of operator %q, so that an older change of a row could "+
 					"overwrite a newer one; key the changes by the row's key, or give that operator the parallelism of its input", origin, o.Uid))
-			case kind == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW || kind == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN ||
-				kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
+			case o.Definition.GetWindows() != nil || kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
 				return invalid(field, fmt.Sprintf("operator %q is %s, which would count the updates and deletes of source %q as new records; let the source emit "+
 					"only inserts (the property emit=inserts), or apply the changes in a function with keyed state", o.Uid, kindNames[kind], origin))
 			case !in.Table && (len(o.States) == 0 || kind != holdfastv1.OperatorKind_OPERATOR_KIND_UNSPECIFIED):

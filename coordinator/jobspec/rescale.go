@@ -48,6 +48,9 @@ func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.Paralleli
 			out = append(out, &holdfastv1.ParallelismOverride{OperatorUid: o.Uid, Parallelism: to, Declared: o.Parallelism, Auto: found})
 		}
 	}
+	if e := checkChanges(coordinator.ScaledSpec(declared, out)); e != nil {
+		return nil, e
+	}
 	return out, nil
 }
 

@@ -47,6 +47,13 @@ func TestPages_TextOfUsersStaysText(t *testing.T) {
 	}
 }
 
+func TestPages_ShowTheLagAndTheSlotOfASource(t *testing.T) {
+	r := startRig(t)
+	d := r.get("/jobs/j")
+	r.want(d, http.StatusOK, "lag 1.5 s")
+	r.want(d, http.StatusOK, "retains 3.0 MiB of WAL")
+}
+
 func TestPages_BadAddressesGetASentence(t *testing.T) {
 	r := startRig(t)
 	for _, c := range []struct {

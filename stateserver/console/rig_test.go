@@ -109,13 +109,14 @@ func oddJob() *holdfastv1.JobDescription {
 				Inputs: []*holdfastv1.OperatorInput{{OperatorUid: "in", Partitioning: holdfastv1.Partitioning_PARTITIONING_HASH}}},
 		}},
 		Subtasks: []*holdfastv1.SubtaskDescription{{OperatorUid: "in", ProcessId: odd, Positions: []*holdfastv1.Position{{Topic: odd}},
-			Flow: &holdfastv1.SubtaskFlow{WatermarkMs: new(int64(1)), HeldBackBy: odd, Functions: []*holdfastv1.FunctionTime{{OperatorUid: "in", Function: odd, MsPerSecond: 900}},
+			Flow: &holdfastv1.SubtaskFlow{WatermarkMs: new(int64(1)), HeldBackBy: odd, Activity: odd, LagMs: new(uint64(1500)), Functions: []*holdfastv1.FunctionTime{{OperatorUid: "in", Function: odd, MsPerSecond: 900}},
 				HotKeys: []*holdfastv1.HotKey{{Key: []byte(odd)}}}}},
 		Reason: failure, Exceptions: []*holdfastv1.ExceptionRecord{{Error: failure}}, WaitsFor: odd,
-		Sinks:       []*holdfastv1.SinkDescription{{Id: "s", Topics: []string{odd}, Problem: failure}},
-		Processes:   []*holdfastv1.Process{{ProcessId: odd, Host: odd, Release: odd, Client: odd}},
-		Generations: []*holdfastv1.Generation{{Number: 1, Difference: odd}},
-		Totals:      []*holdfastv1.OperatorTotals{{OperatorUid: odd, Late: 12, Notices: []*holdfastv1.Notice{{Kind: "late", Text: odd}}}},
+		ReplicationSlots: []*holdfastv1.ReplicationSlot{{OperatorUid: "in", Name: odd, RetainedBytes: 3 << 20}},
+		Sinks:            []*holdfastv1.SinkDescription{{Id: "s", Topics: []string{odd}, Problem: failure}},
+		Processes:        []*holdfastv1.Process{{ProcessId: odd, Host: odd, Release: odd, Client: odd}},
+		Generations:      []*holdfastv1.Generation{{Number: 1, Difference: odd}},
+		Totals:           []*holdfastv1.OperatorTotals{{OperatorUid: odd, Late: 12, Notices: []*holdfastv1.Notice{{Kind: "late", Text: odd}}}},
 	}
 }
 

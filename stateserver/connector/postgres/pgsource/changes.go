@@ -137,7 +137,7 @@ func (r *reader) dropUnread(ctx context.Context, t *followed) error {
 	}
 	for i, c := range changes {
 		switch seen := t.Reading.Snapshot; {
-		case zones[i] == unread && !(t.Reading.Again && c.op == opDelete),
+		case zones[i] == unread && (!t.Reading.Again || c.op != opDelete),
 			zones[i] == inChunk && !t.Reading.Again && c.in.Commit < seen.End && seen.sees(c.xid):
 			c.op = 0
 		}
