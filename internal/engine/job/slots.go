@@ -44,9 +44,6 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 		}
 	}
 	cfg.Program = e.NewProgram(spec, local)
-	if e.HasExchange() {
-		cfg.Addresses.GroupSlots(r.jobID, streams)
-	}
 	slots := cmp.Or(e.Slots, streams, e.Parallelism)
 	if h := e.onNode; h != nil {
 		cfg.Memory, cfg.Embedder = h.Memory, h.Embedder

@@ -1,6 +1,7 @@
 package slot
 
 import (
+	"cmp"
 	"hash/crc32"
 	"net/netip"
 	"slices"
@@ -57,9 +58,9 @@ func (a *Addresses) Turn(process string) (first, step int) {
 	if a.given == 0 || strings.HasPrefix(a.list[0], "unix:") {
 		return 0, 1
 	}
-	turn := int(crc32.ChecksumIEEE([]byte(process))%uint32(2*a.given)) + a.slots/a.neighbours
-	if a.job != "" {
-		turn = int(crc32.ChecksumIEEE([]byte(a.job)) % uint32(2*a.given))
+	turn := a.firstTurn(process)
+	if a.job == "" {
+		turn += a.slots / a.neighbours
 	}
 	a.slots++
 	first, step = turn%a.given, 1
@@ -76,7 +77,12 @@ func (a *Addresses) Home(process string) int {
 	if a.given == 0 || strings.HasPrefix(a.list[0], "unix:") {
 		return 0
 	}
-	return int(crc32.ChecksumIEEE([]byte(process)) % uint32(a.given))
+	return a.firstTurn(process) % a.given
+}
+
+// firstTurn returns the turn of a process's first slot. The caller holds mu.
+func (a *Addresses) firstTurn(process string) int {
+	return int(crc32.ChecksumIEEE([]byte(cmp.Or(a.job, process))) % uint32(2*a.given))
 }
 
 // Meant returns the address to dial when the node at `by` redirects the program to `named`. If a remote node names a loopback

@@ -63,6 +63,9 @@ func TestAddresses_ASmallJobStartsAtOneNode(t *testing.T) {
 			for range 6 {
 				first, step := a.Turn(process)
 				starts[[2]int{first, step}], used[first] = true, true
+				if home := a.Home(process); home != first {
+					t.Errorf("a slot starts at %d, but the sources on the nodes start at %d", first, home)
+				}
 			}
 		}
 		if len(starts) != 1 {
