@@ -4,7 +4,8 @@
 //	topics/NAME.jsonl  KAFKA     a simulated broker. Each line has the key and the value of one record
 //	topics/NAME.avsc   REGISTRY  a simulated Schema Registry. The topic's values are encoded with this schema
 //	service.json       SERVICE   a slow HTTP service with an answer for each path. The first request for a path fails
-//	schema.sql         DATABASE  a real PostgreSQL, whose password is HOLDFAST_SECRET_PG. result.sql runs after the command
+//	schema.sql         DATABASE  a real PostgreSQL, whose password is HOLDFAST_SECRET_PG. result.sql runs after the command,
+//	                             or live.sql beside it
 package main
 
 import (
@@ -39,8 +40,11 @@ func run(command *exec.Cmd) error {
 		}
 	}
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
-	if exists("schema.sql") {
-		return withPostgres(psql("schema.sql"), command, psql("result.sql"))
+	switch {
+	case exists("live.sql"):
+		return withPostgres(psql("live.sql"), psql("schema.sql"), command)
+	case exists("schema.sql"):
+		return withPostgres(nil, psql("schema.sql"), command, psql("result.sql"))
 	}
 	return command.Run()
 }

@@ -14,8 +14,9 @@ import (
 // nobody runs the server in place of root, which PostgreSQL refuses.
 const nobody = 65534
 
-// withPostgres runs commands one after the other against a new server, and then deletes the server.
-func withPostgres(commands ...*exec.Cmd) (err error) {
+// withPostgres runs commands one after the other against a new server, and then deletes the server. `beside` may be nil. It runs
+// at the same time as the last command, and ends with the server at the latest.
+func withPostgres(beside *exec.Cmd, commands ...*exec.Cmd) (err error) {
 	dir, err := os.MkdirTemp("", "holdfast-sandbox-")
 	if err != nil {
 		return err
@@ -30,9 +31,16 @@ func withPostgres(commands ...*exec.Cmd) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, administer(dir, "pg_ctl", "stop", "--mode=immediate")) }()
-	for _, command := range commands {
-		command.Env = append(os.Environ(), "DATABASE=postgres://postgres@127.0.0.1:"+port+"/postgres", "HOLDFAST_SECRET_PG="+password,
-			"PGHOST=127.0.0.1", "PGPORT="+port, "PGUSER=postgres", "PGDATABASE=postgres", "PGPASSWORD="+password, "PGTZ=UTC")
+	env := append(os.Environ(), "DATABASE=postgres://postgres@127.0.0.1:"+port+"/postgres", "HOLDFAST_SECRET_PG="+password,
+		"PGHOST=127.0.0.1", "PGPORT="+port, "PGUSER=postgres", "PGDATABASE=postgres", "PGPASSWORD="+password, "PGTZ=UTC")
+	for i, command := range commands {
+		command.Env = env
+		if beside != nil && i == len(commands)-1 {
+			beside.Env = env
+			if err := beside.Start(); err != nil {
+				return fmt.Errorf("%s: %w", beside, err)
+			}
+		}
 		if err := command.Run(); err != nil {
 			return fmt.Errorf("%s: %w", command, err)
 		}
@@ -51,7 +59,7 @@ func startPostgres(dir, port, password string) error {
 	if err != nil {
 		return err
 	}
-	return administer(dir, "pg_ctl", "start", "--log=log", "--options=-h 127.0.0.1 -k '' -p "+port)
+	return administer(dir, "pg_ctl", "start", "--log=log", "--options=-h 127.0.0.1 -k '' -c wal_level=logical -c max_slot_wal_keep_size=1GB -p "+port)
 }
 
 // administer runs a program of PostgreSQL on the server in dir.

@@ -33,7 +33,7 @@ type Config struct {
 	NeedsOf func(*holdfastv1.SinkSpec) connector.Needs
 	// NeedsOfSlot returns those that the leader would use for the replication slot of a source. It may be nil.
 	NeedsOfSlot func(*holdfastv1.SourceSpec) connector.Needs
-	Logger  *slog.Logger
+	Logger      *slog.Logger
 }
 
 // Guard authenticates and authorizes the calls to one node. It is safe for concurrent use.

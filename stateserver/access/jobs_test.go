@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
@@ -225,6 +226,24 @@ func TestAudit_HasChangesAndRefusedOnes(t *testing.T) {
 			t.Errorf("%q in the audit log, want %v:\n%s", text, wanted, file)
 		}
 	}
+}
+
+// The leader logs in to watch a source's replication slot, even if no program ever opens the source.
+func TestPlaces_OfAReplicationSlot(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, func(harness.Node, *daemon.Config) {})
+	url := "postgres://" + testport.Free(t, 1)[0] + "/shop"
+	following := func(job, password string) *holdfastv1.SubmitRequest {
+		request := &holdfastv1.SubmitRequest{Spec: counter(job)}
+		request.Spec.Operators[0].Source = &holdfastv1.SourceSpec{
+			Connector: "postgres", Topics: []string{"orders"}, Properties: map[string]string{"url": url, "username": "app", "password": password},
+		}
+		return request
+	}
+	r.setRules(&holdfastv1.Rules{Places: []*holdfastv1.PlaceGrant{{Place: url, Jobs: "orders*"}}})
+	r.admin().refused(t, codes.PermissionDenied, "holdfast rules grant --read", submit, following("payments", ""))
+	r.admin().refused(t, codes.PermissionDenied, "holdfast rules grant --secret", submit, following("orders", "${env:HOLDFAST_SECRET_PG}"))
+	r.admin().must(t, submit, following("orders", ""))
 }
 
 func TestPlaces_AreForTheJobsThatRulesName(t *testing.T) {

@@ -1,6 +1,7 @@
 // The job of integration/e2e/connectors/follow_test.go: it copies a table, with a type for its rows and without one.
 import { fromPostgres, integer, main, nullable, row, string } from "holdfast"
 
+// biome-ignore lint/suspicious/noTemplateCurlyInString: the nodes resolve the secret
 const database = { url: process.env.DATABASE ?? "", password: "${env:HOLDFAST_SECRET_PG}" }
 const Account = row({ id: integer, n: integer, notes: nullable(string) })
 

@@ -27,7 +27,7 @@ var languages = map[string]struct{ file, launcher string }{
 }
 
 // endless are the recipes that run until Ctrl-C.
-var endless = []string{"enrich", "backfill", "serve-state"}
+var endless = []string{"enrich", "backfill", "serve-state", "postgres-revenue"}
 
 func TestCookbook_CommandsGiveTheExpectedOutput(t *testing.T) {
 	root := harness.ModuleRoot(t)

@@ -48,7 +48,8 @@ public final class ChangeRows {
         }
         Change.Op op = Change.Op.values()[index];
         // A delete without its former row gets one with only the key, as Debezium sends it.
-        Map<String, String> before = Rows.split(event.getOrDefault("before", op == Change.Op.DELETE ? event.getOrDefault("key", "{}") : "{}"));
+        String unknown = op == Change.Op.DELETE ? event.getOrDefault("key", "{}") : "{}";
+        Map<String, String> before = Rows.split(event.getOrDefault("before", unknown));
         Map<String, String> after = Rows.split(event.getOrDefault("after", "{}"));
         Set<String> absent = new LinkedHashSet<>(columns.keySet());
         Object former = null;
