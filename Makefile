@@ -433,7 +433,7 @@ bench-nexmark: ## queries over auction events in JSON in four languages, beside 
 	go run ./integration/nexmark $(NEXMARK_ARGS)
 
 .PHONY: bench-postgres-source
-bench-postgres-source: postgres ## the reader of the PostgreSQL source beside Debezium's embedded engine: ten minutes
+bench-postgres-source: postgres ## the reader of the PostgreSQL source beside Debezium's embedded engine: twelve minutes
 	integration/debezium/debezium.sh
 	go test ./integration/debezium -run='^$$' -bench=. -benchtime=3x -timeout=30m
 
