@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url"
 // What the examples take for granted.
 const prelude = `import { converted, float64, fromKafka, integer, json, list, map, retry, type Stream, string, value } from "holdfast"
 import { cached, csv, debezium, decimal, fromCursor, fromFiles, fromValues, int64, parquet, registry, row, timestamp } from "holdfast"
+import { fromPostgres } from "holdfast"
 import assert from "node:assert/strict"
 import { TestRun } from "holdfast/testing"
 declare const job: import("holdfast").Job

@@ -114,7 +114,7 @@ func TestFollow_CopiesThroughKills(t *testing.T) {
 	seed, kills := harness.Seed(), harness.Kills()
 	t.Logf("HOLDFAST_TEST_SEED=%d", seed)
 	r, random := followRig(t, startCluster(t, 3), "log", "CHUNK_ROWS=10"), rand.New(rand.NewPCG(seed, 1))
-	r.db.Query(t, accountTables+fmt.Sprintf("INSERT INTO accounts (notes) SELECT CASE WHEN i %% 4 = 0 THEN %s END FROM generate_series(1, %d) i", toast, 2000+500*kills))
+	r.db.Query(t, accountTables+fmt.Sprintf("INSERT INTO accounts (notes) SELECT CASE WHEN i %% 4 = 0 THEN %s END FROM generate_series(1, %d) i", toast, 3000+250*kills))
 	stop := r.pgbench(churn, 200)
 	victims := []struct {
 		name string
@@ -137,6 +137,9 @@ func TestFollow_CopiesThroughKills(t *testing.T) {
 		if i == kills/3 {
 			r.rescale(3)
 		}
+		if i == (kills+1)/2 {
+			r.awaitInserts()
+		}
 		if i == 2*kills/3 {
 			r.deploy()
 		}
@@ -144,12 +147,7 @@ func TestFollow_CopiesThroughKills(t *testing.T) {
 		t.Logf("kill %d, after %d changes, %d of them from the first reading: %s", i+1, changes, read[i], victims[turn].name)
 		victims[turn].kill()
 	}
-	r.cluster.Until("inserts after the first reading", func() error {
-		if n := r.number("SELECT count(*) FROM log WHERE op = 'c'"); n < 50 {
-			return fmt.Errorf("there are %d", n)
-		}
-		return nil
-	})
+	r.awaitInserts()
 	stop()
 	r.awaitCopy("untyped")
 	r.awaitPublished()
@@ -165,6 +163,18 @@ func TestFollow_CopiesThroughKills(t *testing.T) {
 			OR count(n) <> count(DISTINCT n) OR count(n) <> max(n) - min(n) + 1 LIMIT 5`); len(bad) > 0 {
 		t.Errorf("these rows have lost or doubled changes: %q", bad)
 	}
+}
+
+// awaitInserts waits for further inserts in the log. New rows have the highest keys, so the first reading is then complete.
+func (r *rig) awaitInserts() {
+	const count = "SELECT count(*) FROM log WHERE op = 'c'"
+	want := r.number(count) + 20
+	r.cluster.Until("inserts after the first reading", func() error {
+		if n := r.number(count); n < want {
+			return fmt.Errorf("there are %d", n)
+		}
+		return nil
+	})
 }
 
 // killReader kills the node on which the source's split is read.

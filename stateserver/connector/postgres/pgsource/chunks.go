@@ -135,7 +135,8 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 	sql := fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", strings.Join(names, ", "), t.Name, after, t.keyList(), limit)
 	returned, now := 0, time.Now().UnixMicro()
 	err := r.db.each(ctx, sql, t.Reading.Last, func(values [][]byte) {
-		if returned++; len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
+		returned++
+		if len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
 			return
 		}
 		for i, v := range values {

@@ -223,7 +223,8 @@ func (l *layout) setTimestamp(rec *record, before, after tuple, micros int64) {
 	}
 	var err error
 	l.scratch = l.appendRow(l.scratch[:0], []field{*l.time}, row, nil, rec)
-	if rec.millis, err = l.converter.EventTime(l.scratch, l.time.column); rec.err == nil {
+	rec.millis, err = l.converter.EventTime(l.scratch, l.time.column)
+	if rec.err == nil {
 		rec.err = err
 	}
 }

@@ -124,7 +124,8 @@ func (r *reader) retry(err error) error {
 		text = string(w)
 	}
 	if mayLast(err) {
-		if r.refusals++; r.refusals == lastingFailures {
+		r.refusals++
+		if r.refusals == lastingFailures {
 			return needsUser("%s; correct that, and run `holdfast resume %s`", text, r.spec.Owner.JobName)
 		}
 	}
@@ -156,7 +157,8 @@ func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
 	}
 	t, until := r.unreadTable(), lsn(0)
 	if t != nil {
-		if until = r.awaited(t); t.Reading == nil {
+		until = r.awaited(t)
+		if t.Reading == nil {
 			return nil
 		}
 	}

@@ -85,7 +85,8 @@ func declaredType(t *testing.T, db *postgrestest.Server) {
 	j.catchUp().expectValues(1, `{"op":"u","key":{"id":1},"before":null,"after":{"id":1,"fullName":"Bo","body":"`+body+`","doc":{"a":1}}}`)
 
 	db.Query(t, `UPDATE typed SET "Full Name" = NULL`)
-	if j.catchUp(); len(j.unreadable) != 1 || !strings.Contains(j.unreadable[0].Error(), "Full Name") {
+	j.catchUp()
+	if len(j.unreadable) != 1 || !strings.Contains(j.unreadable[0].Error(), "Full Name") {
 		t.Errorf("null in a required field gave the failures %v, want one that names the column", j.unreadable)
 	}
 	db.Query(t, "ALTER TABLE typed RENAME body TO text")

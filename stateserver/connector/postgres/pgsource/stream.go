@@ -156,7 +156,8 @@ func (s *stream) receive(l listener) error {
 		}
 		m, err := s.pg.ReceiveMessage(context.Background())
 		if pgconn.Timeout(err) && !s.pg.IsClosed() {
-			if s.silence += deadline; s.silence > silenceLimit {
+			s.silence += deadline
+			if s.silence > silenceLimit {
 				return fmt.Errorf("the server has sent nothing for %s", silenceLimit)
 			}
 			return nil
