@@ -144,7 +144,8 @@ func (d *decoder) add(relation uint32, e event) error {
 	default:
 		d.at = position{d.current.Commit, d.current}
 	}
-	if e.table = d.tables[relation]; e.table == nil || d.current.Commit < d.at.Next {
+	e.table = d.tables[relation]
+	if e.table == nil || d.current.Commit < d.at.Next {
 		return nil
 	}
 	d.counts[e.table]++

@@ -187,7 +187,8 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 			return err
 		}
 		r.rename(tables[i])
-		if gaps[i] = r.tableGap(tables[i], f); gaps[i] != nil && !r.accepts {
+		gaps[i] = r.tableGap(tables[i], f)
+		if gaps[i] != nil && !r.accepts {
 			return r.suspend(gaps[i])
 		}
 	}
