@@ -61,6 +61,9 @@ const runnerDir, kafkaDir, kafkaConnector = "stateserver/runner", "stateserver/c
 // The traits of old specifications depend on a duration among their properties, so that package alone of proto/ imports the parser of units.
 const traitsDir, unitsDir = "proto/traits", "internal/flinkunits"
 
+// codecDir holds the gRPC codec of nodes and engine. It knows the two messages whose records it passes on without copying them.
+const codecDir = "internal/grpccodec"
+
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
 	"clock", "probe", "readprogress", "sinkwatch", "replay", "cursorsource", "jsoncodec", "rowcodec",
@@ -291,6 +294,7 @@ func violations(f sourceFile) []string {
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
 				under(f.name, traitsDir) && rest == unitsDir ||
+				under(f.name, codecDir) && other == "proto" ||
 				(under(f.name, runnerDir) || under(f.name, kafkaDir)) && (rest == kafkaConnector || rest == kafkaConnector+"/decoding") ||
 				top == "stateserver" && slices.Contains(connectorInterfaces, rest)
 			if !inside {
