@@ -264,7 +264,8 @@ func TestHeldJoins_AFunctionCannotChangeAHeldValue(t *testing.T) {
 func meteredPair(m *instructions.Meter) func(l, r tick) (string, error) {
 	pairs := 0
 	return func(tick, tick) (string, error) {
-		switch pairs++; pairs % (2 * fewRecords) {
+		pairs++
+		switch pairs % (2 * fewRecords) {
 		case 1:
 			m.Begin()
 		case fewRecords + 1:

@@ -44,7 +44,8 @@ func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	recent := &cache[T]{seed: maphash.MakeSeed(), copier: newCopier[T]()}
 	encode, decode := c.Encode, c.Decode
 	c.Decode = func(b []byte) (T, error) {
-		if recent.misses = (recent.misses + 1) % (mostMisses + restingReads); recent.misses > mostMisses {
+		recent.misses = (recent.misses + 1) % (mostMisses + restingReads)
+		if recent.misses > mostMisses {
 			return decode(b)
 		}
 		slot, hash := recent.slot(b)
