@@ -3,12 +3,14 @@
 
 docs/figures/NAME.json is what `scripts/bench-figures.sh NAME` printed, with the machine and its load. table.json has the
 rows of each section: what the figure is, the NAME, where it stands in that file, and its unit. Rows whose file is missing
-are left out. The table of many jobs has a column for each number of them. nexmark*.json and connectors.json are reports of
-integration/nexmark, and have tables of their own. --check changes nothing, and fails if a page does not match the files.
+are left out. The table of many jobs has a column for each number of them. flink.json, python.json and connectors.json are
+reports of integration/nexmark, and have tables of their own. --check changes nothing, and fails if a page
+does not match the files.
 """
 import json
 import pathlib
 import re
+import statistics
 import sys
 from typing import Any
 
@@ -17,15 +19,12 @@ FIGURES = DOCS / "figures"
 NAMES = {
     "go": "Go",
     "java": "Java",
-    "typescript": "TypeScript",
     "python": "Python",
-    "loop": "a plain Go loop",
     "flink": "Flink",
     "quix": "Quix Streams",
-    "python-released": "Python of 0.1.0",
+    "bytewax": "Bytewax",
+    "pathway": "Pathway",
 }
-# The method of the auction events puts these at a disadvantage; docs/performance.md says how.
-UNFAIRLY_MEASURED = "flink", "quix", "bytewax"
 
 
 def result(name: str) -> Any:
@@ -49,12 +48,11 @@ def find(value: Any, path: str) -> Any:
 
 
 def number(value: float) -> str:
-    """Three digits: 3.05 million, 577,000, 20.2, 0.884."""
-    if value >= 1e6:
-        return f"{value / 1e6:.3g} million"
-    if value >= 1000:
-        return f"{float(f'{value:.3g}'):,.0f}"
-    return f"{value:.3g}"
+    """Two digits: 3.1 million, 580,000, 20, 1.0, 0.88."""
+    rounded = float(f"{value:.2g}")
+    if rounded >= 1e6:
+        return f"{number(rounded / 1e6)} million"
+    return f"{rounded:,.0f}" if rounded >= 10 else f"{rounded:#.2g}"
 
 
 def cell(value: Any, unit: str) -> str:
@@ -112,60 +110,65 @@ def markdown(head: list[str], rows: list[list[str]]) -> str:
     return "\n".join(["| " + " | ".join(head) + " |", "|" + "---|" * len(head), *("| " + " | ".join(row) + " |" for row in rows)])
 
 
-def grid(columns: dict[str, list[tuple[Any, str]]]) -> list[list[str]]:
-    """A table row for each row and size of the benchmark. A column has pairs of an entry of the report and its cell."""
-    cells: dict[tuple[str, int], dict[str, str]] = {}
-    for title, entries in columns.items():
-        for entry, text in entries:
-            cells.setdefault((entry["row"], entry["events"]), {})[title] = text
-    return [[f"`{row}`", number(events), *(found.get(title, "") for title in columns)] for (row, events), found in cells.items()]
-
-
 def ratios(report: Any, system: str, peer: str) -> list[Any]:
     return [r for r in report["ratios"] or [] if (r["system"], r["peer"]) == (system, peer)]
 
 
-def comparison(report: Any, title: str, system: str, peer: str) -> list[str]:
-    """A titled table of the ratios of a system against its peer, in events per core-second."""
-    column = f"{NAMES[system]} against {NAMES[peer]}"
-    cells = [(r, cell(r["per_core_second"], "ratio")) for r in ratios(report, system, peer)]
-    return [title, markdown(["row", "events", column], grid({column: cells}))]
+def against(report: Any, system: str, peer: str) -> dict[str, float]:
+    """The median ratio of a system against a peer in each row, in events per core-second."""
+    return {r["row"]: r["per_core_second"]["median"] for r in ratios(report, system, peer)}
 
 
-def auction_report() -> Any:
-    """Both runs of the benchmark of auction events, as one report. Each ratio comes from one of them."""
-    report, python = result("nexmark"), result("nexmark-python")
-    if report and python:
-        for name in "rows", "ratios", "means", "failed":
-            report[name] = report.get(name, []) + python.get(name, [])
-        report["stolen"] = {name: max(share, python["stolen"][name]) for name, share in report["stolen"].items()}
-    return report
+def rates(report: Any, system: str) -> dict[str, float]:
+    """The median events per core-second of a system in each row."""
+    return {r["row"]: r["per_core_second"]["median"] for r in report["rows"] if r["system"] == system}
 
 
-def nexmark() -> str:
-    """The ratios of the benchmark of auction events, and the absolute figures behind them."""
-    if not (report := auction_report()):
-        return ""
-    per_core, queries = "per_core_second", [r for r in report["rows"] if r["row"] != "idle" and r["system"] not in UNFAIRLY_MEASURED]
-    absolute = {
-        NAMES[system]: [(r, number(r[per_core]["median"])) for r in queries if r["system"] == system]
-        for system in dict.fromkeys(r["system"] for r in queries)
-    }
-    idle = {r["system"]: number(r["cores"]["median"]) for r in report["rows"] if r["row"] == "idle"}
-    parts = [
-        f"{machines({'nexmark': report})} Release 0.1.0 is commit {report['release']}. "
-        "[Raw result](figures/nexmark.json), and [Python's run](figures/nexmark-python.json).",
-        f"The host gave {100 * report['stolen']['median']:.0f} % of this machine's processor time to other machines in the median turn, "
-        f"and {100 * report['stolen']['max']:.0f} % at most.",
-        "**Events per core-second.**",
-        markdown(["row", "events", *absolute], grid(absolute)),
-        *comparison(report, "**Go against a loop** that has no checkpoints and no nodes, in events per core-second.", "go", "loop"),
-    ]
-    if len(idle) == 2:
-        parts.append(f"Three nodes without a job take {idle['nodes']} cores; those of 0.1.0 take {idle['nodes-released']}.")
+def by_row(columns: dict[str, dict[str, float]]) -> str:
+    """A table with a line for each row of the benchmark."""
+    rows = dict.fromkeys(row for column in columns.values() for row in column)
+    return markdown(["row", *columns], [[row, *(number(c[row]) if row in c else "" for c in columns.values())] for row in rows])
+
+
+def quoted(column: dict[str, float], with_mean: bool = False) -> dict[str, float]:
+    """A column whose rows are named in backquotes."""
+    mean = {"geometric mean": statistics.geometric_mean(column.values())} if with_mean else {}
+    return {f"`{row}`": value for row, value in column.items()} | mean
+
+
+def provenance(name: str) -> str:
+    """Where and when a report of the auction events was measured."""
+    report = result(name)
+    rounds = min(r["per_core_second"]["rounds"] for r in report["rows"])
+    text = (
+        f"{machines({name: report})} Commit {report['commit']}, {'one round' if rounds == 1 else f'median of {rounds} rounds'}. "
+        f"[Raw result](figures/{name}.json)."
+    )
     if failed := [f"`{t['row']}` in `{t['system']}`" for t in report.get("failed", [])]:
-        parts.append(f"These turns failed or ran out of time, and are left out: {', '.join(failed)}.")
-    return "\n\n".join(parts)
+        text += f" These turns failed or ran out of time: {', '.join(failed)}."
+    return text
+
+
+def flink() -> str:
+    """The headline rows in Go and Java, beside a warm Flink."""
+    report = result("flink")
+    columns = {"Flink": quoted(rates(report, "flink"))}
+    for system in "go", "java":
+        columns[NAMES[system]] = quoted(rates(report, system))
+        columns[f"{NAMES[system]} against Flink"] = quoted(against(report, system, "flink"), with_mean=True)
+    return f"{provenance('flink')}\n\n{by_row(columns)}"
+
+
+PYTHON_PEERS = "quix", "bytewax", "pathway"
+
+
+def python() -> str:
+    """The Python client beside its peers."""
+    report = result("python")
+    columns = {"Holdfast": quoted(rates(report, "python"))}
+    for peer in PYTHON_PEERS:
+        columns[f"against {NAMES[peer]}"] = quoted(against(report, "python", peer))
+    return f"{provenance('python')}\n\n{by_row(columns)}"
 
 
 def connectors() -> str:
@@ -229,12 +232,19 @@ def large_state() -> str:
 
 def headline() -> str:
     """The few figures of the README."""
-    report, rows = auction_report(), []
-    for system in "go", "java", "typescript", "python":
-        rate = next(r for r in report["rows"] if (r["system"], r["row"]) == (system, "sliding"))["per_core_second"]["median"]
-        rows.append([f"sliding windows over JSON in {NAMES[system]}, at parallelism 1", f"{number(rate)} events per core-second"])
+    rows = []
+    for system in "go", "java":
+        ratio = against(result("flink"), system, "flink")
+        worst = min(ratio, key=ratio.__getitem__)
+        mean = number(statistics.geometric_mean(ratio.values()))
+        what = f"windows, state and joins in {NAMES[system]} against a warm Flink, at parallelism 2"
+        rows.append([what, f"{mean} times in the mean of {len(ratio)} cases, and {number(ratio[worst])} in the worst (`{worst}`)"])
+    peers = [against(result("python"), "python", peer) for peer in PYTHON_PEERS]
+    least = [min(ratio[row] for ratio in peers if row in ratio) for row in rates(result("python"), "python")]
+    spread = f"from {number(min(least))} to {number(max(least))} times in {len(least)} cases"
+    rows.append(["Python against the fastest of Quix Streams, Bytewax and Pathway", spread])
     each = [r["per_core_second"]["median"] for name in ("connectors", "avro") for r in ratios(result(name), "go", "flink")]
-    spread = f"from {min(each):.2g} to {max(each):.2g} times in {len(each)} cases"
+    spread = f"from {number(min(each))} to {number(max(each))} times in {len(each)} cases"
     rows.append(["PostgreSQL, Parquet, Avro and CSV in Go against a warm Flink, in rows per core-second", spread])
     return markdown(["", ""], rows)
 
@@ -248,7 +258,14 @@ def replace(text: str, name: str, new: str) -> str:
 
 def main() -> None:
     pages = {
-        DOCS / "performance.md": {"nexmark": nexmark(), "connectors": connectors(), "large state": large_state(), "figures": table(), "jobs": jobs()},
+        DOCS / "performance.md": {
+            "flink": flink(),
+            "python": python(),
+            "connectors": connectors(),
+            "large state": large_state(),
+            "figures": table(),
+            "jobs": jobs(),
+        },
         DOCS.parent / "README.md": {"headline": headline()},
     }
     for page, tables in pages.items():
