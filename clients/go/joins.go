@@ -21,7 +21,16 @@ func InnerJoin[L, R, OUT any](join func(left L, right R) (OUT, error)) JoinFunct
 // LeftJoin returns a JoinFunction that calls the function `join` for each matching pair. For a left value without a match, `join`
 // is called with a nil right value, once no match can arrive anymore.
 func LeftJoin[L, R, OUT any](join func(left L, right *R) (OUT, error)) JoinFunction[L, R, OUT] {
-	return JoinFunction[L, R, OUT]{window.Pairing[L, R, OUT]{Join: join, LeftOuter: true}}
+	f := JoinFunction[L, R, OUT]{window.Pairing[L, R, OUT]{LeftOuter: true}}
+	if join != nil {
+		f.pair.Join = func(left L, right *R) (OUT, error) {
+			if right != nil {
+				right = new(*right) // the function may keep the pointer, but the join reuses its memory
+			}
+			return join(left, right)
+		}
+	}
+	return f
 }
 
 // WindowJoin matches every left value with every right value that has the same key and is in the same window. The cluster stores

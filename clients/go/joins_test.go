@@ -127,6 +127,30 @@ func tableTest(t *testing.T, join func(l *holdfast.KeyedStream[string, string], 
 	return &joinTest{test, l, r, holdfasttest.NewOutput(test, join(holdfast.KeyBy(l.Stream, first), rows))}
 }
 
+func TestLeftJoin_MayKeepItsRightValue(t *testing.T) {
+	var kept []*string
+	keep := holdfast.LeftJoin(func(l string, r *string) (string, error) {
+		kept = append(kept, r)
+		return l, nil
+	})
+	for name, test := range map[string]*joinTest{
+		"interval": newJoinTest(t, func(l, r *holdfast.KeyedStream[string, string]) *holdfast.DataStream[string] {
+			return holdfast.IntervalJoin(l, r, "join", holdfast.Interval{Lower: -time.Second}, keep)
+		}),
+		"as-of": tableTest(t, func(l *holdfast.KeyedStream[string, string], r *holdfast.DataStream[holdfast.TableRow[string, string]]) *holdfast.DataStream[string] {
+			return holdfast.TableJoinAsOf(l, r, "join", keep)
+		}),
+	} {
+		kept = nil
+		test.left.SendAt(20, "a1", "b1")
+		test.right.SendAt(10, "a2", "b2")
+		test.End()
+		if len(kept) != 2 || *kept[0] != "a2" || *kept[1] != "b2" {
+			t.Errorf("%s: the function has kept %v, want pointers to a2 and b2", name, kept)
+		}
+	}
+}
+
 func TestTableJoin_WaitsUntilTheTableIsRead(t *testing.T) {
 	test := tableTest(t, func(l *holdfast.KeyedStream[string, string], r *holdfast.DataStream[holdfast.TableRow[string, string]]) *holdfast.DataStream[string] {
 		return holdfast.TableJoin(l, r, "join", holdfast.LeftJoin(perhaps))

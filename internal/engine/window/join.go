@@ -12,6 +12,7 @@ import (
 
 // Pairing combines two values that a join has matched into one result.
 type Pairing[L, R, OUT any] struct {
+	// Join must not keep the pointer.
 	Join func(left L, right *R) (OUT, error)
 	// LeftOuter is set if Join is also called for a left value without a match.
 	LeftOuter bool
