@@ -40,6 +40,7 @@ var publicFields = map[protoreflect.Name]string{
 	"Generation":          "job_id release difference",
 	"SinkDescription":     "id operator_uid node_id node_name topics bootstrap_servers connector url problem",
 	"SubtaskDescription":  "operator_uid node_id instance_id process_id node_name",
+	"ReplicationSlot":     "operator_uid name",
 	"SubtaskFlow":         "held_back_by",
 	"StateSize":           "name",
 	"OperatorTotals":      "operator_uid",

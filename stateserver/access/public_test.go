@@ -15,7 +15,7 @@ import (
 
 // privateFields were judged, and are hidden from callers without the role read-state.
 var privateFields = []string{
-	"HotKey.key", "Notice.text", "Error.message", "Error.metadata",
+	"HotKey.key", "Notice.text", "Error.message", "Error.metadata", "SubtaskFlow.activity", "ReplicationSlot.problem",
 	"StateHandle.inline", "StateHandle.file", "StateHandle.sha256", "StateHandle.format", "StateHandle.name",
 }
 
