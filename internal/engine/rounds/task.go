@@ -51,7 +51,7 @@ type rowFailure struct {
 	index    int
 	operator string
 	err      error
-	// `key` and `time` are those of the row on which a function has failed. `key` is nil if that row has none.
+	// `key` and `time` are the key and the timestamp of the row on which a function has failed. `key` is nil if that row has no key.
 	key  []byte
 	time int64
 }

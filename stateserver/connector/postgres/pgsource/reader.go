@@ -113,7 +113,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 // errEnd means that a bounded source has read all its tables.
 var errEnd = errors.New("all tables have been read")
 
-// `retry` schedules another connection after an error. That connection also finds any gap that is behind the error.
+// `retry` schedules another connection after an error. That connection also finds out whether a gap has caused the error.
 func (r *reader) retry(err error) error {
 	if r.stream != nil {
 		r.lostAt = time.Now()

@@ -56,7 +56,7 @@ type config struct {
 	spec     connector.Spec
 	env      *connector.Env
 	database postgres.Database
-	// `fields` are those of the program's type for rows. It is nil if the program takes any row.
+	// `fields` lists the fields of the program's row type. The list is nil if the program takes any row.
 	fields rows.Columns
 	// `name` identifies the source in the database. It names the source's connections, and its own slot and publication.
 	name string

@@ -17,7 +17,7 @@ type state struct {
 	History history  `json:"history"`
 	Slot    string   `json:"slot"`
 	At      position `json:"at"`
-	// Epoch counts how often the position has begun anew. Positions of different epochs may belong to different logs.
+	// Epoch counts how often the source has started over at a new position. Positions of different epochs may belong to different logs.
 	Epoch int `json:"epoch"`
 	// Offset counts the records. See also `markQuiet`.
 	Offset int64 `json:"offset"`

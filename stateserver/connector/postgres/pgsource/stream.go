@@ -63,7 +63,7 @@ type gatherer struct {
 
 func (g *gatherer) Read(p []byte) (int, error) {
 	if g.drained {
-		time.Sleep(gatherPause)
+		time.Sleep(gatherPause) // the server sends each change by itself, and a read for each would cost more than decoding it
 	}
 	n, err := g.Reader.Read(p)
 	g.drained = n > 0 && n < 8<<10
