@@ -231,6 +231,8 @@ func NeverHello(t *testing.T, c *harness.Cluster, limit int) {
 		silent = append(silent, j.open())
 	}
 	harness.Until(t, "a node full of silent streams", func() error {
+		// An earlier try may have had the last place while the node refused the others.
+		silent = append(silent, j.open())
 		s, err := j.tryStandby(c.Conn(node))
 		if err != nil {
 			expectFailure(t, "a stream beside silent ones", err, full(limit))
