@@ -79,7 +79,9 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 		return refusal(e)
 	}
 	j.Release, j.Difference, j.Rescales = c.Release, c.Difference, m.rescales(c, cur, spec)
-	if !j.Rescales {
+	if m.startsOver(c, spec, cur) {
+		j.Fresh = true
+	} else if !j.Rescales {
 		// If the program names a savepoint, that savepoint applied only to the first generation.
 		was := m.earlierVersion(cur, spec, c.Release)
 		j.Fresh = c.Fresh && was == nil // the program's environment still asks for a fresh start, which applied only to the first run

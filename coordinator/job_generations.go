@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -60,8 +61,15 @@ func (m *Machine) sameVersion(j jobState, spec *holdfastv1.JobSpec, release stri
 // judgeVersion answers a submission for the name of a live job: the submission joins that job or the job's candidate, or is
 // refused. It returns nil if the submission is a new version.
 func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
-	next := m.CandidateOf(cur)
-	if j := m.joinedBy(c, spec, cur, next); j != nil {
+	next, over := m.CandidateOf(cur), m.startsOver(c, spec, cur)
+	j := m.joinedBy(c, spec, cur, next)
+	switch {
+	case over && next.GetFresh():
+		j = m.joinedBy(c, spec, nil, next)
+	case over:
+		j = nil
+	}
+	if j != nil {
 		if j.Release == "" {
 			j.Release = c.Release // otherwise later releases could not be distinguished from this one
 		}
@@ -69,7 +77,7 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 		return &internalv1.CommandResult{JobId: j.JobId, Joined: true}
 	}
 	unfit, was := c.Unfit, m.earlierVersion(cur, spec, c.Release)
-	if was != nil && !m.rescales(c, cur, spec) {
+	if was != nil && !over && !m.rescales(c, cur, spec) {
 		if r := m.standBy(c, was, cur, next); r != nil {
 			return r
 		}
@@ -90,6 +98,19 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 		return refusal(unfit)
 	}
 	return nil
+}
+
+// startsOver reports whether a submission replaces a suspended job of its own version with one that has no state. A process keeps its
+// request for a fresh start when it is restarted, so only a submission counts whose id the job has never seen.
+func (m *Machine) startsOver(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) bool {
+	asks := m.Has(feature.FreshSuspended) && c.Fresh && c.SubmissionId != ""
+	if !asks || cur.Status != holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || !m.sameVersion(cur, spec, c.Release, false) {
+		return false
+	}
+	ofRun := func(declaration string) bool { return strings.HasPrefix(declaration, c.SubmissionId+" ") }
+	return !slices.ContainsFunc(m.generationsOf(cur), func(j jobState) bool {
+		return !j.Candidate && (j.SubmissionId == c.SubmissionId || slices.ContainsFunc(j.DeclaredBy, ofRun))
+	})
 }
 
 // `follow` assigns a generation number to the new job j, which follows the ended job `last`. The number stays the same if the

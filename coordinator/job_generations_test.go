@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -375,6 +376,48 @@ func TestSubmit_FreshCountsOnce(t *testing.T) {
 	l.Must(&internalv1.Command{Command: &internalv1.Command_MarkUnattended{MarkUnattended: &internalv1.MarkUnattended{JobId: "three", Unattended: true}}})
 	if fresh("v2", "four").Fresh {
 		t.Fatal("it would begin fresh again")
+	}
+}
+
+func TestSubmit_FreshReplacesASuspendedJobOncePerRun(t *testing.T) {
+	l := NewLog(t)
+	l.first()
+	l.SetVersion(feature.FreshSuspended.Version())
+	submit := func(run, id string) string {
+		c := l.Deploy(CounterSpec("count"), "v1", id)
+		c.GetSubmitJob().Fresh, c.GetSubmitJob().SubmissionId = true, run
+		return l.Must(c).JobId
+	}
+	expect := func(who, got, want string) {
+		t.Helper()
+		if got != want {
+			t.Fatalf("%s got the job %q, want %q", who, got, want)
+		}
+	}
+	expect("a run beside a running job", submit("joined", "x"), "one")
+	old := "one"
+	for _, next := range []string{"two", "three"} {
+		l.M.byID[old].Status = holdfastv1.JobStatus_JOB_STATUS_SUSPENDED
+		for _, run := range []string{"", "s-one", "joined", "s-" + old} {
+			expect("a restarted process of the run "+run, submit(run, "x"), old)
+		}
+		expect("a new run", submit("s-"+next, next), next)
+		expect("its second process", submit("s-"+next, "x"), next)
+		l.Must(TakeOver(old, next, l.M.byID[old].LatestCompleted))
+		if j := l.M.byName["count"]; j.JobId != next || !j.Fresh || j.Restore != nil {
+			t.Fatalf("the job %s begins from %v", j.JobId, j.Restore)
+		}
+		old = next
+	}
+}
+
+func TestFail_SourceThatNeedsARepairSuspends(t *testing.T) {
+	m := NewLog(t).M
+	m.clusterVersion = feature.SourceRepairs.Version()
+	for _, reason := range []holdfastv1.ErrorReason{holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND} {
+		if m.suspends(nil, Failure(reason, "")) || !m.suspends(nil, Failure(reason, "", "source_state", "needs_repair")) {
+			t.Errorf("%v must suspend a job if, and only if, its source needs a repair", reason)
+		}
 	}
 }
 

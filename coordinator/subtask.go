@@ -425,6 +425,8 @@ func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 		return OnHost(j) || e.Metadata["node"] != "" && m.Has(feature.MemorySuspension) || e.Metadata["source_state"] != "" && m.Has(feature.Connectors)
 	case holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED:
 		return m.Has(feature.Quotas)
+	case holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND:
+		return e.Metadata["source_state"] != "" && m.Has(feature.SourceRepairs)
 	}
 	return false
 }

@@ -77,5 +77,7 @@ const (
 	RejectedTotals  Feature = 11 // rows that a sink rejects count in the totals
 	WindowTrials    Feature = 11 // the trial of a new version lasts until its windows have emitted results
 	ConnectorTraits Feature = 11 // specifications include the traits of their connectors, and nodes advertise their connectors
+	SourceRepairs   Feature = 11 // a source that needs a repair suspends its job
+	FreshSuspended  Feature = 11 // a new run with a fresh start replaces a suspended job of the same version
 	SettlesReplaced Feature = 11 // the files of a replaced job are deleted even if that job completed no checkpoint
 )

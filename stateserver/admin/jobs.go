@@ -161,7 +161,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	out := &holdfastv1.SubmitResponse{JobId: res.JobId, Joined: res.Joined, Spec: spec, Warnings: append(warnings, kept...), Notes: j.s.beginning(res)}
-	sameRun := false
+	sameRun, keepsState := false, false
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		out.Generation, out.ReplacesGeneration = view.GenerationOf(res.JobId)
 		if !res.Joined {
@@ -169,6 +169,8 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		}
 		d := view.Describe(res.JobId)
 		sameRun = d.GetSummary().GetSubmissionId() == r.SubmissionId
+		job := view.JobRecord(res.JobId)
+		keepsState = res.Joined && !job.GetCandidate() || (res.Joined || out.ReplacesGeneration != 0) && !job.GetFresh()
 		// A program divides the streams between itself and the nodes by the parallelism in this specification.
 		out.Spec = coordinator.ScaledSpec(spec, d.GetParallelismOverrides())
 		out.Streams = ownStreams(d) + uint32(view.StreamsOf(res.JobId)-len(d.GetSubtasks()))
@@ -181,14 +183,14 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if from := r.GetRestore(); !res.Joined && out.ReplacesGeneration == 0 && (from.GetPath() != "" || from.GetCheckpointId() != 0) {
 		out.Warnings = append(out.Warnings, jobview.GapsOfOlderState(spec)...)
 	}
-	if res.Joined && r.Fresh && !sameRun {
-		out.Warnings = append(out.Warnings, "the job does not start afresh, because this version of it is running already")
+	if r.Fresh && keepsState && (!res.Joined || !sameRun) {
+		out.Warnings = append(out.Warnings, jobview.NotAfresh)
 	}
 	if out.ReplacesGeneration != 0 && !r.Fresh {
 		out.Warnings = slices.Concat(out.Warnings, ignoredStarts(before, spec), jobspec.AddedAggregates(before, spec))
 	}
-	if res.Joined && r.Fresh {
-		out.Notes = append(out.Notes, fmt.Sprintf("it keeps its state and its positions: only a new version or a new job begins without them. `holdfast cancel %s` ends this one", spec.Name))
+	if r.Fresh && keepsState {
+		out.Notes = append(out.Notes, fmt.Sprintf("it keeps its state and its positions: only a new version, a new job, or a new run of a suspended job begins without them. `holdfast cancel %s` ends this one", spec.Name))
 	}
 	return out, nil
 }

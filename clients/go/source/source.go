@@ -237,6 +237,10 @@ type GrowthWatcher interface {
 	SplitsAdded() bool
 }
 
+// ErrNeedsRepair reports that a source cannot continue until a person changes the system that it reads. If Poll returns it, the job
+// is suspended. The error may also wrap [ErrSourceNotFound].
+var ErrNeedsRepair = errors.New("the source needs a repair")
+
 // ErrSourceNotFound reports that the topic or file which a source names does not exist.
 var ErrSourceNotFound = errors.New("source not found")
 

@@ -101,6 +101,9 @@ func sourceFailure(err error) *failure {
 	case errors.Is(err, source.ErrSourceNotFound):
 		f.reason = holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND
 	}
+	if errors.Is(err, source.ErrNeedsRepair) {
+		f.metadata = map[string]string{"source_state": "needs_repair"}
+	}
 	return f
 }
 

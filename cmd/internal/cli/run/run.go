@@ -46,7 +46,8 @@ reports that to the cluster at once and starts a replacement. If a job of the sa
 running, the program joins it, or takes it over if the program is a new version. A new version
 continues from the job's state unless --fresh is given. It is refused if it lacks some of the
 job's states, unless --allow-drop names them. A job that has ended is continued in the same
-way while its state is kept.
+way while its state is kept. With the same version, --fresh replaces a job that is suspended,
+and leaves a running job as it is.
 
 With --local no cluster is needed. The command starts a private node, prints the program's
 output, and stops the node when it ends. The job may use the files below the current directory.
@@ -175,7 +176,7 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 		return err
 	}
 	defer c.Close()
-	r := &runner{app: a, cluster: c, jobName: f.job, events: a.Stdout}
+	r := &runner{app: a, cluster: c, jobName: f.job, events: a.Stdout, fresh: f.release.fresh}
 	if f.local {
 		r.localSince = time.Now()
 	}

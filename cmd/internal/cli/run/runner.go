@@ -53,6 +53,8 @@ type runner struct {
 	before map[string]bool
 	// localSince is when a run on a private node began. It is zero on a cluster.
 	localSince time.Time
+	// `fresh` is set if the run asks for a fresh start.
+	fresh bool
 
 	mu    sync.Mutex
 	jobID string
@@ -68,6 +70,8 @@ type runner struct {
 	stopAll context.CancelFunc
 	// `warned` is the job status that the user was last warned about.
 	warned holdfastv1.JobStatus
+	// freshLog is the log in which the run looks for the warning that its fresh start has no effect, or "".
+	freshLog string
 	// journal may be nil.
 	journal *supervise.Journal
 }
@@ -128,6 +132,7 @@ func (r *runner) run(ctx context.Context) error {
 // `watch` blocks until the job ends or ctx is done.
 func (r *runner) watch(ctx context.Context) {
 	for jobs.Pause(ctx, jobPoll) == nil {
+		r.checkFresh()
 		if r.knowsJob(ctx) && r.look(ctx) {
 			return
 		}
@@ -281,14 +286,16 @@ func (r *runner) chooseEnded(list []*holdfastv1.JobSummary) string {
 // warn tells the user about a status in which the job makes no progress.
 func (r *runner) warn(job *holdfastv1.JobDescription) {
 	status := job.GetSummary().GetStatus()
-	if status == r.warned {
+	_, old := r.before[job.GetSummary().GetJobId()]
+	replaced := r.fresh && old && r.warned == holdfastv1.JobStatus_JOB_STATUS_UNSPECIFIED && status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED
+	if status == r.warned || replaced { // the run is about to replace that job, or checkFresh says why not
 		return
 	}
 	r.warned = status
 	if status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
 		note := fmt.Sprintf("the job %s is SUSPENDED: %s", job.GetSummary().GetName(), view.ErrorOf(job.GetReason()))
 		// Resuming does not help a state that is too large; only a changed program does.
-		if e := job.GetReason(); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE && !strings.Contains(e.GetMessage(), "holdfast resume`") {
+		if e := job.GetReason(); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE && !strings.Contains(e.GetMessage(), "`holdfast resume") {
 			note += fmt.Sprintf("; `holdfast resume %s` continues it once that is fixed", job.GetSummary().GetName())
 		}
 		r.app.Note("%s", note)
@@ -384,6 +391,7 @@ func (r *runner) event(e supervise.Event) {
 	v := runLine{Event: string(e.Kind), Process: &p.Slot, Pid: p.Pid, ProcessID: p.ProcessID, Out: p.Out, Log: p.Log}
 	switch e.Kind {
 	case supervise.Started:
+		r.watchFresh(p.Log)
 		if r.journal != nil {
 			if err := r.journal.Started(p); err != nil {
 				r.app.Note("`holdfast logs` will not find the files of this process: %v", err)
