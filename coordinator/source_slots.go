@@ -19,6 +19,8 @@ type SlotHolder struct {
 	Sources []*holdfastv1.Operator
 	// Released is set if no job needs those slots any more. The node that drops them reports that with FilesDeleted, also if there are none.
 	Released bool
+	// Idle is set if the job has run and does not run now. Otherwise its sources create a missing slot, or suspend the job.
+	Idle bool
 }
 
 func holdsSlot(o *holdfastv1.Operator) bool { return o.GetSource().GetTraits().GetHoldsSlot() }
@@ -37,6 +39,7 @@ func (view *View) SlotHolders() (out []SlotHolder) {
 			continue
 		}
 		h := SlotHolder{JobID: j.JobId, JobName: j.Spec.Name, Released: Ended(j.Status) && !view.stateNeeded(j)}
+		h.Idle = j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || j.LatestCompleted != 0 && !AnyRuns(j)
 		for _, o := range j.Spec.Operators {
 			if holdsSlot(o) {
 				h.Sources = append(h.Sources, proto.CloneOf(o))

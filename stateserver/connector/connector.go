@@ -141,5 +141,8 @@ type Slot struct {
 	SafeBytes     *int64
 }
 
+// ErrNoSlot means that the database has no slot for a source.
+var ErrNoSlot = errors.New("the slot does not exist")
+
 // ErrSlotStays means that a slot was not dropped, and that retrying will not help.
 var ErrSlotStays = errors.New("the replication slot stays")

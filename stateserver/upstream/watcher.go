@@ -47,8 +47,8 @@ type Watcher struct {
 }
 
 type visit struct {
-	running, released bool
-	next              time.Time
+	running, released, idle bool
+	next                    time.Time
 	// `failure` is the last error of a release that was logged. releasedAt is when this leader first tried the release.
 	failure    string
 	releasedAt time.Time
@@ -104,8 +104,8 @@ func (w *Watcher) due(holders []coordinator.SlotHolder) (out []coordinator.SlotH
 		if !h.Released || v.releasedAt.IsZero() {
 			v.releasedAt = time.Now()
 		}
-		if !v.running && (time.Now().After(v.next) || v.released != h.Released) {
-			v.running, v.released, out = true, h.Released, append(out, h)
+		if !v.running && (time.Now().After(v.next) || v.released != h.Released || v.idle != h.Idle) {
+			v.running, v.released, v.idle, out = true, h.Released, h.Idle, append(out, h)
 		}
 	}
 	w.visits, w.slots = visits, slots
@@ -120,15 +120,15 @@ func (w *Watcher) visit(ctx context.Context, h coordinator.SlotHolder) {
 	if h.Released {
 		err = w.release(ctx, h)
 	}
-	var measured []*holdfastv1.ReplicationSlot
+	measured := map[string]*holdfastv1.ReplicationSlot{}
 	for i := 0; i < len(h.Sources) && (!h.Released || err != nil); i++ {
-		measured = append(measured, w.measure(ctx, h, h.Sources[i]))
+		measured[h.Sources[i].Uid] = w.measure(ctx, h, h.Sources[i])
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, s := range measured {
-		if _, held := w.slots[h.JobName][s.OperatorUid]; held {
-			w.slots[h.JobName][s.OperatorUid] = s
+	for uid, s := range measured {
+		if _, held := w.slots[h.JobName][uid]; held {
+			w.slots[h.JobName][uid] = s
 		}
 	}
 	v := w.visits[h.JobID]
@@ -155,11 +155,15 @@ func (w *Watcher) open(h coordinator.SlotHolder, o *holdfastv1.Operator) (connec
 	return holder, spec, nil
 }
 
+// `measure` returns nil for a slot that its source may be about to create.
 func (w *Watcher) measure(ctx context.Context, h coordinator.SlotHolder, o *holdfastv1.Operator) *holdfastv1.ReplicationSlot {
 	var slot connector.Slot
 	holder, spec, err := w.open(h, o)
 	if err == nil {
 		slot, err = holder.Slot(ctx, spec, w.connectors.Env)
+	}
+	if errors.Is(err, connector.ErrNoSlot) && !h.Idle {
+		return nil
 	}
 	out := &holdfastv1.ReplicationSlot{OperatorUid: o.Uid, Name: slot.Name, RetainedBytes: uint64(max(slot.RetainedBytes, 0)), SafeBytes: slot.SafeBytes}
 	if err != nil {

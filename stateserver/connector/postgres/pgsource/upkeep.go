@@ -26,7 +26,7 @@ func (Connector) Slot(ctx context.Context, spec connector.Spec, env *connector.E
 		text, _ := c.explain(err)
 		return status, errors.New(text)
 	case !s.Exists:
-		return status, errors.New("the slot does not exist")
+		return status, connector.ErrNoSlot
 	case s.Invalidated:
 		return status, errors.New("the server has invalidated the slot")
 	}
