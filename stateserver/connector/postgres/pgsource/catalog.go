@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
@@ -18,12 +19,19 @@ type table struct {
 	// Kind is pg_class.relkind.
 	Kind    string
 	Columns []column
-	// Key holds the names of the primary key's columns.
+	// Key names the columns that tell the rows apart. See chooseKey. Deferrable is set if they are those of a deferrable primary key.
 	Key                                   []string
 	Deferrable, Inherited, Policed, Owned bool
+	// Displaced is set if the table has a primary key that is not its Key.
+	Displaced bool
 	// Parts holds the table itself, and then its partitions at all levels.
 	Parts []part
+	// Types holds the labels of the enums and the composite types that the columns have, at any depth.
+	Types []typeMark
 }
+
+// A typeMark stands for a part of a type that can be altered so that stored values get another text.
+type typeMark struct{ Column, Type, ID, Version string }
 
 type column struct {
 	Name   string
@@ -48,14 +56,15 @@ type part struct {
 	Link string
 	// Announced is set if no row can have entered the part unseen: it was created as a partition, or it is empty.
 	Announced bool
-	// Identity is pg_class.relreplident, except that the index of the primary key counts as the default, d.
+	// Identity is pg_class.relreplident. Indexed names the columns of the index that is the replica identity, if there is one.
 	Identity string
+	Indexed  []string
 	Logged   bool
 	Rows     float64
 }
 
 // tableQuery describes a table. A partition was created as one if some column's entry dates from the command that made the system
-// columns, because ATTACH PARTITION updates the entries of all other columns.
+// columns, because ATTACH PARTITION updates the entries of all other columns. Types with an OID below 16384 are built in.
 const tableQuery = `WITH RECURSIVE root AS (SELECT coalesce(to_regclass($1), to_regclass($2), to_regclass($3))::oid AS oid),
 tree (oid, depth, link, born) AS (
 	SELECT oid, 0, '', true FROM root
@@ -63,7 +72,15 @@ tree (oid, depth, link, born) AS (
 	SELECT inhrelid, depth + 1, i.xmin::text, born AND EXISTS (
 		SELECT FROM pg_attribute a JOIN pg_attribute s ON s.attrelid = a.attrelid AND s.attnum = -1
 		WHERE a.attrelid = inhrelid AND a.attnum > 0 AND NOT a.attisdropped AND a.xmin = s.xmin AND a.cmin = s.cmin)
-	FROM tree JOIN pg_inherits i ON inhparent = tree.oid WHERE to_json(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true')
+	FROM tree JOIN pg_inherits i ON inhparent = tree.oid WHERE to_json(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true'),
+used (attname, type) AS (
+	SELECT attname, atttypid FROM root JOIN pg_attribute ON attrelid = root.oid WHERE attnum > 0 AND atttypid >= 16384
+	UNION
+	SELECT used.attname, inside FROM used JOIN pg_type t ON t.oid = type, LATERAL (
+		VALUES (typbasetype), (typelem)
+		UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0
+		UNION ALL SELECT rngsubtype FROM pg_range r WHERE t.oid IN (rngtypid, (to_json(r) ->> 'rngmultitypid')::oid)) i (inside)
+	WHERE inside >= 16384)
 SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relkind AS kind,
 	row_security_active(c.oid) AS policed, pg_has_role(c.relowner, 'USAGE') AS owned, NOT k.indimmediate AS deferrable,
 	c.relkind = 'r' AND EXISTS (SELECT FROM tree WHERE depth > 0) AS inherited,
@@ -76,9 +93,16 @@ SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relk
 		FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum) AS columns,
 	ARRAY(SELECT json_build_object('oid', p.oid::int8, 'name', format('%s.%I', p.relnamespace::regnamespace, p.relname),
 			'file', p.relfilenode::int8, 'link', link, 'announced', CASE WHEN born THEN true ELSE pg_relation_size(p.oid) = 0 END,
-			'identity', CASE WHEN EXISTS (SELECT FROM pg_index WHERE indrelid = p.oid AND indisreplident AND indisprimary) THEN 'd' ELSE p.relreplident END,
+			'identity', p.relreplident, 'indexed', ARRAY(
+				SELECT attname FROM pg_index x, unnest((x.indkey::int2[])[0:x.indnkeyatts - 1]) WITH ORDINALITY u (number, place), pg_attribute
+				WHERE x.indrelid = p.oid AND attrelid = p.oid AND attnum = number
+					AND CASE p.relreplident WHEN 'd' THEN x.indisprimary WHEN 'i' THEN x.indisreplident END ORDER BY place),
 			'logged', p.relpersistence = 'p' AND p.relkind IN ('r', 'p'), 'rows', CASE p.relkind WHEN 'r' THEN greatest(p.reltuples, 0) END)
-		FROM tree JOIN pg_class p ON p.oid = tree.oid ORDER BY depth, p.oid) AS parts
+		FROM tree JOIN pg_class p ON p.oid = tree.oid ORDER BY depth, p.oid) AS parts,
+	ARRAY(SELECT json_build_object('column', attname, 'type', type::regtype::text, 'id', id, 'version', version) FROM used, LATERAL (
+		SELECT 'e' || e.oid, e.xmin::text FROM pg_enum e WHERE enumtypid = type
+		UNION ALL SELECT 'c' || type, string_agg(a.attnum || ':' || a.atttypid, ',' ORDER BY a.attnum)
+		FROM pg_type t JOIN pg_attribute a ON a.attrelid = typrelid WHERE t.oid = type AND a.attnum > 0 HAVING count(*) > 0) m (id, version)) AS types
 FROM root JOIN pg_class c ON c.oid = root.oid JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary`
 
@@ -88,17 +112,31 @@ func (c *config) describe(ctx context.Context, db *session, name string) (*table
 	err := db.get(ctx, &t, tableQuery, postgres.TableNames(name)...)
 	switch {
 	case errors.Is(err, errNoRow):
-		return nil, needsUser("%s has no table %q; create it, or correct the name", c.database.Place(), name)
+		return nil, &obstacle{fmt.Sprintf("%s has no table %q; create it, or correct the name", c.database.Place(), name), source.ErrSourceNotFound}
 	case hasCode(err, noPrivilege):
 		return nil, needsUser("the user may not use the schema of the table %q; have its owner run: GRANT USAGE ON SCHEMA %s TO %s;",
 			name, quote(strings.Trim(strings.Split(name, ".")[0], `"`)), c.user())
 	case err != nil:
 		return nil, err
 	}
+	c.chooseKey(&t)
 	if err := c.checkTable(&t); err != nil {
 		return nil, err
 	}
 	return &t, c.checkColumns(&t)
+}
+
+// chooseKey replaces the primary key with the index of the replica identity, if the table has no primary key or its changes lack it.
+func (c *config) chooseKey(t *table) {
+	own := t.Parts[0]
+	if len(own.Indexed) > 0 && (len(t.Key) == 0 || !c.bounded() && !own.logs(t.Key)) {
+		t.Key, t.Deferrable, t.Displaced = own.Indexed, false, len(t.Key) > 0
+	}
+}
+
+// `logs` reports whether updates and deletes come with the former values of the given columns.
+func (p part) logs(columns []string) bool {
+	return p.Identity == "f" || !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(p.Indexed, name) })
 }
 
 // describeAll describes the source's tables, in the order of their names.
@@ -141,7 +179,7 @@ func (t *table) logsOldRows() bool {
 	return !slices.ContainsFunc(t.Parts, func(p part) bool { return p.Identity != "f" })
 }
 
-// keyList returns the quoted columns of the primary key.
+// keyList returns the quoted columns of the key.
 func (t *table) keyList() string {
 	names := make([]string, len(t.Key))
 	for i, name := range t.Key {

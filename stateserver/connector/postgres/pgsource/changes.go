@@ -36,7 +36,9 @@ func (r *reader) receiveChanges(ctx context.Context, limit int, until lsn) error
 	clear(r.room)
 	d.events, d.bytes, d.limit, d.until, d.partial = d.events[:0], 0, limit, until, false
 	if err := r.stream.receive(d); errors.Is(err, errDiverged) {
-		return r.diverge()
+		return r.diverge(r.lostHistory())
+	} else if mayLast(err) {
+		return undecodable{err}
 	} else if err != nil {
 		return err
 	}
@@ -67,7 +69,7 @@ func (r *reader) split(ctx context.Context, e *event) (err error) {
 	}
 	if e.kind == pglogrepl.MessageTypeTruncate {
 		if !settled && r.OnTruncate != ignore {
-			return r.suspend(gapOf(gapTruncated, "the table %s was truncated, which no change of a row can express", t.Name))
+			return r.suspend(gapOf(gapTruncated, "the table %s was emptied with TRUNCATE, for which PostgreSQL logs no deletes of rows", t.Name))
 		}
 		if r.OnTruncate != ignore && (t.Reading == nil || t.Reading.Again) {
 			r.noticeOnce("truncated", fmt.Sprintf("the table %s was truncated; the gap was accepted, and the removed rows stay downstream", t.Name))
@@ -80,7 +82,7 @@ func (r *reader) split(ctx context.Context, e *event) (err error) {
 	}
 	if !c.layout.keyed(e) {
 		if !settled {
-			return r.suspend(gapOf(gapKey, "a change of %s lacks the primary key, because the key or the replica identity was different then", t.Name))
+			return r.suspend(gapOf(gapKey, "a change of %s lacks its key, because the primary key or the replica identity was different then", t.Name))
 		}
 		r.room = append(r.room, c)
 		if r.readsAgain() && (t.Reading == nil || t.Reading.Last != nil) {
@@ -127,7 +129,7 @@ func (r *reader) dropUnread(ctx context.Context, t *followed) error {
 	}
 	var changes []*change
 	for i := range r.pending {
-		if c := &r.pending[i]; c.table == t && c.op != 0 {
+		if c := &r.pending[i]; c.table == t && c.op != 0 && c.layout.illegibleKey(c.key) == "" {
 			changes = append(changes, c)
 		}
 	}
@@ -228,6 +230,10 @@ func (r *reader) emitChange(b *source.Batch, c *change) error {
 		return r.suspend(gapOf(gapNotInserted, "a row of %s was %s, but the source emits only inserts, so results that count the row would be wrong; "+
 			"read changes instead, or set the property %s=ignore", c.table.Name, what, property))
 	}
-	r.scratch = r.emit(b, c.layout.record(r.scratch[:0], c.op, c.key, c.before, c.after, c.in.Micros))
+	rec := c.layout.record(r.scratch[:0], c.op, c.key, c.before, c.after, c.in.Micros)
+	if rec.err != nil {
+		rec.err = fmt.Errorf("%w (the change stays in the log even if you correct the row; skip it, or then use `holdfast run --fresh`)", rec.err)
+	}
+	r.scratch = r.emit(b, rec)
 	return nil
 }

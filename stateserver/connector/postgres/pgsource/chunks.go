@@ -1,6 +1,7 @@
 package pgsource
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -133,7 +134,7 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 		after = fmt.Sprintf("(%s) > (%s)", t.keyList(), t.keyOf("$%d", 1))
 	}
 	sql := fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", strings.Join(names, ", "), t.Name, after, t.keyList(), limit)
-	returned, now := 0, time.Now().UnixMicro()
+	returned, now, illegible := 0, time.Now().UnixMicro(), ""
 	err := r.db.each(ctx, sql, t.Reading.Last, func(values [][]byte) {
 		returned++
 		if len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
@@ -145,6 +146,7 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 				row[i].DataType = pglogrepl.TupleDataTypeNull
 			}
 		}
+		illegible = cmp.Or(illegible, l.illegibleKey(row))
 		rec := l.record(c.text, opRead, row, nil, row, now)
 		c.text, rec.text = rec.text, nil
 		for _, f := range l.key {
@@ -152,9 +154,16 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 		}
 		c.records, c.keyEnds = append(c.records, rec), append(c.keyEnds, len(c.keys))
 	})
+	if err != nil {
+		return inTable{err, t.Name}
+	}
+	if illegible != "" {
+		return needsUser("a row of %s has text that is not UTF-8 in the column %q of its key; correct the row, and run `holdfast resume %s`",
+			t.Name, illegible, r.spec.Owner.JobName)
+	}
 	c.whole = returned < limit && returned == len(c.records)
 	t.chunkRows = nextLimit(len(c.records), len(c.text), limit, r.ChunkRows)
-	return err
+	return nil
 }
 
 // emitChunk moves rows of the chunk into the batch, and advances the table's reading past them.

@@ -21,6 +21,7 @@ const (
 	gapSlotAhead       source.Gap = "slot_ahead"
 	gapOtherSlot       source.Gap = "other_slot"
 	gapOtherHistory    source.Gap = "other_history"
+	gapUndecodable     source.Gap = "log_undecodable"
 
 	gapPublication       source.Gap = "publication_changed"
 	gapTruncated         source.Gap = "table_truncated"
@@ -28,6 +29,7 @@ const (
 	gapRewritten         source.Gap = "table_rewritten"
 	gapKey               source.Gap = "key_changed"
 	gapColumn            source.Gap = "column_filled"
+	gapType              source.Gap = "type_altered"
 	gapPartitionAttached source.Gap = "partition_attached"
 	gapPartitionRemoved  source.Gap = "partition_removed"
 	gapPartitionRewrite  source.Gap = "partition_truncated"
@@ -67,18 +69,43 @@ func (r *reader) suspend(g *gap) error {
 	default:
 		effect = "continues without the missed changes (with the property after-gap=read-again, it reads the current rows again)" + stay
 	}
-	text := fmt.Sprintf("%s (%s). `holdfast resume %s --accept-gap` %s. `holdfast run --fresh` starts from scratch", g.what, g.kind, r.spec.Owner.JobName, effect)
+	text := fmt.Sprintf("%s (%s). `holdfast resume %s --accept-gap` %s", g.what, g.kind, r.spec.Owner.JobName, effect)
+	if r.Mode != modeLatest { // otherwise a new job begins where the slot is, which is before the gap
+		text += ". For an exact result, empty the job's targets, and start from scratch with `holdfast run --fresh`"
+	}
 	return &gapError{text, &source.OffsetOutOfRangeError{Topic: splitTopic, Offset: r.state.Offset, First: r.state.Offset, Gap: g.kind}}
 }
 
-// needsUser returns an error that only a person can resolve. It refuses a new job, and suspends a running job.
-func needsUser(format string, args ...any) error {
-	return &source.UnreadableError{Reason: fmt.Sprintf(format, args...)}
+// An obstacle is an error that only a person can resolve. It refuses a new job, and suspends a running job. Its cause may be nil.
+type obstacle struct {
+	text  string
+	cause error
 }
+
+func (e *obstacle) Error() string        { return e.text }
+func (e *obstacle) Unwrap() error        { return e.cause }
+func (e *obstacle) Is(target error) bool { return target == source.ErrNeedsRepair }
+
+func needsUser(format string, args ...any) error {
+	return &obstacle{text: fmt.Sprintf(format, args...)}
+}
+
+// `undecodable` is an error with which the server has ended the slot's changes, and which may come again at the same place in the log.
+type undecodable struct{ error }
+
+func (e undecodable) Unwrap() error { return e.error }
+
+// inTable is an error of a query for a table's rows.
+type inTable struct {
+	error
+	name string
+}
+
+func (e inTable) Unwrap() error { return e.error }
 
 // stopsJob reports whether an error comes from `suspend` or needsUser.
 func stopsJob(err error) bool {
-	return errors.As(err, new(*gapError)) || errors.As(err, new(*source.UnreadableError))
+	return errors.As(err, new(*gapError)) || errors.Is(err, source.ErrNeedsRepair)
 }
 
 // Error codes of PostgreSQL.
@@ -87,6 +114,8 @@ const (
 	duplicateObject = "42710"
 	uniqueViolation = "23505"
 	limitExceeded   = "53400"
+	invalidBytes    = "22021"
+	untranslatable  = "22P05"
 )
 
 func hasCode(err error, prefixes ...string) bool {
@@ -105,13 +134,23 @@ func mayLast(err error) bool {
 // explain describes an error of the database without quoting any row. It reports whether the error needs the user's attention.
 func (c *config) explain(err error) (text string, lasting bool) {
 	cause, lasting := postgres.CauseOf(err)
-	if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == noPrivilege {
+	server, _ := errors.AsType[*pgconn.PgError](err)
+	switch {
+	case hasCode(err, noPrivilege):
 		cause = server.Message
+	case hasCode(err, invalidBytes, untranslatable): // the message has only the bytes of one character
+		cause = "a value cannot be converted to UTF-8: " + server.Message
+	}
+	place := c.database.Place()
+	if table, ok := errors.AsType[inTable](err); ok {
+		place = "the table " + table.name + " in " + place
+	} else if errors.As(err, new(undecodable)) {
+		place = "a change of " + strings.Join(c.spec.Topics, " or ") + " from the write-ahead log of " + place
 	}
 	if errors.As(err, new(*publish.Problem)) { // a secret or a certificate is missing
 		lasting = true
 	}
-	return fmt.Sprintf("cannot read %s: %s", c.database.Place(), cause), lasting
+	return fmt.Sprintf("cannot read %s: %s", place, cause), lasting
 }
 
 // `refusal` converts an error of the set-up check. Discovery is retried after any error that is not permanent.

@@ -106,7 +106,9 @@ func (r *reader) readValues(ctx context.Context, batch *pgconn.Batch, changes []
 func (c *change) complete(values [][]byte) (size int) {
 	for i, f := range c.missing() {
 		datum := &pglogrepl.TupleDataColumn{DataType: pglogrepl.TupleDataTypeNull}
-		if values[i] != nil { // the column may have another type by now
+		if c.layout.illegible(values[i]) { // the layout rejects the record
+			datum.DataType, datum.Data = pglogrepl.TupleDataTypeText, values[i]
+		} else if values[i] != nil { // the column may have another type by now
 			datum.DataType, datum.Data = typeJSON, c.table.current.field(f.column).encode(nil, values[i])
 		}
 		c.after[f.index], size = datum, size+len(values[i])

@@ -1,6 +1,7 @@
 package pgsource
 
 import (
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -46,6 +47,12 @@ func TestGaps_OfTables(t *testing.T) {
 		{gapColumn, plain, "ALTER TABLE @ ADD m int DEFAULT 7"},
 		{gapColumn, parted, "ALTER TABLE @ ADD m int DEFAULT 7; ALTER TABLE @ ALTER m DROP DEFAULT"},
 		{gapColumn, plain, "ALTER TABLE @ DROP n, ADD n int"},
+		{gapType, "CREATE TYPE @_e AS ENUM ('a'); " + plain + "; ALTER TABLE @ ADD e @_e DEFAULT 'a'", "ALTER TYPE @_e RENAME VALUE 'a' TO 'b'"},
+		{gapType, "CREATE TYPE @_e AS ENUM ('a'); CREATE DOMAIN @_d AS @_e[]; " + plain + "; ALTER TABLE @ ADD e @_d DEFAULT '{a}'", "ALTER TYPE @_e RENAME VALUE 'a' TO 'b'"},
+		{gapType, "CREATE TYPE @_e AS ENUM ('a'); CREATE TYPE @_c AS (e @_e); " + plain + "; ALTER TABLE @ ADD c @_c", "ALTER TYPE @_e RENAME VALUE 'a' TO 'b'"},
+		{gapType, "CREATE TYPE @_c AS (a int); " + plain + "; ALTER TABLE @ ADD c @_c", "ALTER TYPE @_c ADD ATTRIBUTE b int"},
+		{gapType, "CREATE TYPE @_c AS (a int, b int); " + plain + "; ALTER TABLE @ ADD c @_c[]", "ALTER TYPE @_c DROP ATTRIBUTE b"},
+		{gapKey, plain, "CREATE UNIQUE INDEX @_n ON @ (n); ALTER TABLE @ REPLICA IDENTITY USING INDEX @_n"},
 		{gapKey, plain, "ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (n, id)"},
 		{gapKey, plain, "BEGIN; CREATE UNIQUE INDEX @_n ON @ (n); ALTER TABLE @ REPLICA IDENTITY USING INDEX @_n; UPDATE @ SET id = 7 WHERE id = 1; ALTER TABLE @ REPLICA IDENTITY DEFAULT; COMMIT"},
 		{gapPartitionAttached, parted, "CREATE TABLE @_b (LIKE @); INSERT INTO @_b VALUES (11, 0); " + attach},
@@ -190,4 +197,23 @@ func TestGaps_RestoredDisk(t *testing.T) {
 	db.Restart()
 	db.Query(t, "INSERT INTO t SELECT generate_series(100, 2000)")
 	j.expectRecovery(gapOtherHistory, "t")
+}
+
+func TestGaps_NoneForHarmlessChangesOfTypes(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.StartLogical(t)
+	db.Query(t, "CREATE TYPE e AS ENUM ('a'); CREATE TYPE c AS (a int); CREATE TABLE t (id int PRIMARY KEY, e e, c c)")
+	j := newJob(t, db, "t").start(false).catchUp()
+	j.checkpoint()
+	db.Query(t, "ALTER TYPE e ADD VALUE 'b' BEFORE 'a'; ALTER TYPE c RENAME ATTRIBUTE a TO b; INSERT INTO t VALUES (1, 'b')")
+	j.start(false).catchUp().expectCopy("t")
+}
+
+func TestReader_DroppedTableIsNotFound(t *testing.T) {
+	t.Parallel()
+	j := following(t, postgrestest.StartLogical(t))
+	j.db.Query(t, "DROP TABLE t")
+	if err := j.failure(); !errors.Is(err, source.ErrSourceNotFound) || !errors.Is(err, source.ErrNeedsRepair) {
+		t.Errorf("the source stopped with %q, want an error that says that its table is missing", err)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pglogrepl"
 
@@ -27,6 +28,8 @@ type layout struct {
 	fields, key []field
 	// `identified` is set if the tuples have the key, and if the key is part of the replica identity.
 	identified bool
+	// `unchecked` is set if the server may send text that is not UTF-8.
+	unchecked bool
 	// `time` is the field for event time, or nil.
 	time *field
 	// `origin` is the field that names the table in a key, with its comma, and rowOrigin the same for a row. Either may be empty.
@@ -65,6 +68,7 @@ func (l *layout) field(column string) *field {
 // newLayout returns the layout for tuples with the given columns.
 func (r *reader) newLayout(ctx context.Context, t *table, columns []column) (*layout, error) {
 	l := &layout{sent: len(columns), key: make([]field, len(t.Key)), plain: r.Emit == emitInserts, table: t.Name, converter: &rows.Converter{Zone: r.Zone, IgnoreUnknown: true, FoldNames: true}}
+	l.unchecked = lacksEncoding(r.db.pg)
 	if len(r.spec.Topics) > 1 {
 		l.origin = append(append(rows.Label(tableField), rows.Quote(t.Name)...), ',')
 		if i := r.fields.Find(tableField); i >= 0 && t.column(r.fields[i].Name) == nil {
@@ -140,7 +144,7 @@ func (r *reader) layoutOf(ctx context.Context, t *followed, m *pglogrepl.Relatio
 	return l, nil
 }
 
-// `keyed` reports whether an event has the primary key that its row had before and has afterwards.
+// `keyed` reports whether an event has the key that its row had before and has afterwards.
 func (l *layout) keyed(e *event) bool {
 	if !l.identified {
 		return false
@@ -160,6 +164,19 @@ func (l *layout) padded(row tuple) tuple {
 		row = append(row, &pglogrepl.TupleDataColumn{DataType: pglogrepl.TupleDataTypeToast})
 	}
 	return row
+}
+
+// illegible reports whether a value is not UTF-8.
+func (l *layout) illegible(text []byte) bool { return l.unchecked && !utf8.Valid(text) }
+
+// illegibleKey returns a column of the key whose value is not UTF-8, or "". The state cannot hold such a key.
+func (l *layout) illegibleKey(row tuple) string {
+	for _, f := range l.key {
+		if l.illegible(row[f.index].Data) {
+			return f.column
+		}
+	}
+	return ""
 }
 
 func (l *layout) keyTexts(row tuple) []string {
@@ -249,6 +266,9 @@ func (l *layout) appendRow(dst []byte, fields []field, row tuple, last []byte, r
 			dst = append(dst, v.Data...)
 		default:
 			dst = f.encode(dst, v.Data)
+			if l.illegible(v.Data) && rec.err == nil {
+				rec.err = rows.InColumn(f.column, rows.ErrNotUTF8)
+			}
 		}
 		if f.normalize != nil {
 			dst = l.fit(dst, start, f, rec)

@@ -41,7 +41,8 @@ type reader struct {
 	// firstConfirmed is where the slot was when the reader connected.
 	firstConfirmed lsn
 	// `accepts` is set until the reader has used the user's acceptance of a gap. See `diverge` for the other two.
-	accepts, mayDiverge, diverged bool
+	accepts, mayDiverge bool
+	diverged            *gap
 
 	// `db` is nil while the reader is not connected. A bounded source has no stream and no decoder.
 	db      *session
@@ -125,8 +126,14 @@ func (r *reader) retry(err error) error {
 	}
 	if mayLast(err) {
 		r.refusals++
-		if r.refusals == lastingFailures {
+	}
+	if r.refusals == lastingFailures {
+		r.refusals = 0
+		if !errors.As(err, new(undecodable)) {
 			return needsUser("%s; correct that, and run `holdfast resume %s`", text, r.spec.Owner.JobName)
+		}
+		if err := r.diverge(gapOf(gapUndecodable, "%s", text)); stopsJob(err) {
+			return err
 		}
 	}
 	if text != r.waits {

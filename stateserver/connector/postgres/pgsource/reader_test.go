@@ -90,7 +90,7 @@ func declaredType(t *testing.T, db *postgrestest.Server) {
 		t.Errorf("null in a required field gave the failures %v, want one that names the column", j.unreadable)
 	}
 	db.Query(t, "ALTER TABLE typed RENAME body TO text")
-	if err := j.failure(); !errors.As(err, new(*source.UnreadableError)) || !strings.Contains(err.Error(), `the field "body"`) {
+	if err := j.failure(); !errors.Is(err, source.ErrNeedsRepair) || !strings.Contains(err.Error(), `the field "body"`) {
 		t.Errorf("without the column of a field, the source stopped with %v", err)
 	}
 }

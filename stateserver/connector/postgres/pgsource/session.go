@@ -44,11 +44,29 @@ func (c *config) dial(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	pg, err := pgconn.ConnectConfig(ctx, pc)
+	pg, err := logIn(ctx, pc)
 	if err != nil {
 		return nil, err
 	}
 	return &session{pg}, nil
+}
+
+// logIn opens a connection. From a database without an encoding it takes text as it is stored, because the server would end the whole
+// query or stream at the first value that is not UTF-8.
+func logIn(ctx context.Context, pc *pgconn.Config) (*pgconn.PgConn, error) {
+	pg, err := pgconn.ConnectConfig(ctx, pc)
+	if err != nil || !lacksEncoding(pg) {
+		return pg, err
+	}
+	if err := (&session{pg}).exec(ctx, "SET client_encoding = 'SQL_ASCII'"); err != nil {
+		hangUp(pg)
+		return nil, err
+	}
+	return pg, nil
+}
+
+func lacksEncoding(pg *pgconn.PgConn) bool {
+	return pg.ParameterStatus("server_encoding") == "SQL_ASCII"
 }
 
 func hangUp(pg *pgconn.PgConn) {

@@ -95,7 +95,8 @@ func (c *config) checkTable(t *table) error {
 		return needsUser("other tables inherit from %s, so its queries return rows that are not its own; name those tables instead", t.Name)
 	case len(t.Key) == 0:
 		return needsUser("the table %s has no primary key, by which the source tells its rows apart; run: ALTER TABLE %[1]s ADD PRIMARY KEY (COLUMNS); "+
-			"or: ALTER TABLE %[1]s ADD COLUMN row_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY;", t.Name)
+			"or: ALTER TABLE %[1]s ADD COLUMN row_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY; "+
+			"or, for a unique index of NOT NULL columns: ALTER TABLE %[1]s REPLICA IDENTITY USING INDEX NAME;", t.Name)
 	case t.Policed:
 		return needsUser("row security would hide rows of %s from the source; as a superuser, run: ALTER ROLE %s BYPASSRLS;", t.Name, c.user())
 	case c.bounded():
@@ -108,8 +109,12 @@ func (c *config) checkTable(t *table) error {
 		if !p.Logged {
 			return needsUser("the changes of %s are not in the write-ahead log; if it is an unlogged table, run: ALTER TABLE %[1]s SET LOGGED;", p.Name)
 		}
-		if p.Identity != "d" && p.Identity != "f" {
-			return needsUser("the replica identity of %s lacks its primary key; run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", p.Name)
+		if !p.logs(t.Key) {
+			identity := "DEFAULT"
+			if t.Parts[0].Identity == "i" && len(t.Parts[0].Indexed) > 0 {
+				identity = "FULL"
+			}
+			return needsUser("the replica identity of %s lacks the key (%s); run: ALTER TABLE %[1]s REPLICA IDENTITY %[3]s;", p.Name, t.keyList(), identity)
 		}
 	}
 	return nil
@@ -140,7 +145,7 @@ func (c *config) checkColumns(t *table) error {
 			return needsUser("the user may not read the column %q of %s; have its owner run: GRANT SELECT ON %[2]s TO %s;", col.Name, t.Name, c.user())
 		case col.Generated && !c.bounded():
 			return needsUser("the column %q of %s is generated, so its changes are not decoded; leave it out of the program's type, or name it in "+
-				"the property exclude-columns. It cannot be part of the primary key", col.Name, t.Name)
+				"the property exclude-columns. It cannot be part of the key", col.Name, t.Name)
 		}
 		names = append(names, col.Name)
 	}

@@ -94,3 +94,28 @@ func TestCheck_RefusesBadProperties(t *testing.T) {
 		}
 	}
 }
+
+func TestSetUp_KeyOfTheReplicaIdentity(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.StartLogical(t)
+	const plain, identity = "CREATE TABLE @ (id int NOT NULL, n int NOT NULL)", "; ALTER TABLE @ REPLICA IDENTITY USING INDEX @_u"
+	for i, c := range []struct{ create, key string }{
+		{plain + "; CREATE UNIQUE INDEX @_u ON @ (n) INCLUDE (id)" + identity, `{"n":1}`},
+		{plain + "; ALTER TABLE @ ADD PRIMARY KEY (id); CREATE UNIQUE INDEX @_u ON @ (n)" + identity, `{"n":1}`},
+		{plain + "; ALTER TABLE @ ADD PRIMARY KEY (id); CREATE UNIQUE INDEX @_u ON @ (n, id)" + identity, `{"id":1}`},
+		{plain + " PARTITION BY HASH (n); CREATE TABLE @_a PARTITION OF @ FOR VALUES WITH (MODULUS 1, REMAINDER 0); CREATE UNIQUE INDEX @_u ON @ (n)" +
+			identity + "; ALTER TABLE @_a REPLICA IDENTITY FULL", `{"n":1}`},
+	} {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			name := fmt.Sprint("t", i)
+			sql := strings.NewReplacer("@", name).Replace
+			db.Query(t, sql(c.create+"; INSERT INTO @ SELECT g, g FROM generate_series(1, 5) g"))
+			j := newJob(t, db, name, "chunk.max-rows=2").start(false).catchUp()
+			db.Query(t, sql("UPDATE @ SET id = 11 WHERE id = 1; UPDATE @ SET n = 12 WHERE id = 2; DELETE FROM @ WHERE id = 3; INSERT INTO @ VALUES (6, 6)"))
+			j.catchUp().expectCopy(name)
+			if key := canonical(j.changes()[0].Key); key != c.key {
+				t.Errorf("the first key is %s, want %s", key, c.key)
+			}
+		})
+	}
+}

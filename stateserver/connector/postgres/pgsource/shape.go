@@ -14,6 +14,8 @@ type shape struct {
 	Member  string                `json:"member"`
 	Columns map[string]columnMark `json:"columns"`
 	Parts   map[uint32]partMark   `json:"parts"`
+	// Types holds the versions of the table's type marks, by their ids.
+	Types map[string]string `json:"types"`
 }
 
 type columnMark struct {
@@ -28,7 +30,10 @@ type partMark struct {
 }
 
 func shapeOf(t *table, member string) *shape {
-	s := &shape{OID: t.OID, Key: t.Key, Member: member, Columns: map[string]columnMark{}, Parts: map[uint32]partMark{}}
+	s := &shape{OID: t.OID, Key: t.Key, Member: member, Columns: map[string]columnMark{}, Parts: map[uint32]partMark{}, Types: map[string]string{}}
+	for _, m := range t.Types {
+		s.Types[m.ID] = m.Version
+	}
 	for _, c := range t.Columns {
 		s.Columns[c.Name] = columnMark{c.Number, c.Version}
 	}
@@ -53,7 +58,12 @@ func (c *config) compare(was *shape, t *table) *gap {
 	case was.OID != t.OID:
 		return gapOf(gapReplaced, "%s is not the table that the job has read: that table was dropped or renamed", t.Name)
 	case !slices.Equal(was.Key, t.Key):
-		return gapOf(gapKey, "the primary key of %s has changed from %q to %q", t.Name, was.Key, t.Key)
+		return gapOf(gapKey, "the key of %s has changed from %q to %q", t.Name, was.Key, t.Key)
+	}
+	for _, m := range t.Types {
+		if version, known := was.Types[m.ID]; known && version != m.Version && c.reads(t, m.Column) {
+			return gapOf(gapType, "the type %s was altered, which changes values in the column %q of %s without changes of rows", m.Type, m.Column, t.Name)
+		}
 	}
 	altered := false
 	for _, col := range t.Columns {

@@ -110,8 +110,8 @@ func (r *reader) lostChanges(ctx context.Context, replication *pgconn.PgConn, f 
 		return nil, nil
 	case r.state.Slot != r.slot():
 		return gapOf(gapOtherSlot, "the job's state comes from another job, cluster or mode, or from another slot than %s, so the changes since then are missing", r.slot()), nil
-	case r.diverged:
-		return r.lostHistory(), nil
+	case r.diverged != nil:
+		return r.diverged, nil
 	}
 	if g, err := r.historyGap(ctx, replication, f.history, f.flushed); g != nil || err != nil {
 		return g, err
@@ -148,7 +148,8 @@ func (r *reader) prepareSlot(ctx context.Context, f *findings) (err error) {
 	if err := r.awaitOlderTransactions(ctx); err != nil {
 		return err
 	}
-	if !f.slot.usable() || r.Slot == "" && f.slot.Confirmed > f.flushed {
+	stuck := f.slot.Confirmed > f.flushed || f.lost != nil && f.lost.kind == gapUndecodable // the slot would have to read the damaged log
+	if !f.slot.usable() || r.Slot == "" && stuck {
 		f.slot, err = r.createSlot(ctx, r.db, f.server.Version, f.slot)
 	}
 	return err
@@ -197,7 +198,7 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 		since = f.slot.Confirmed
 	}
 	if f.lost != nil || r.isNew() {
-		r.state.At, r.state.Seen, r.diverged = position{since, transaction{Commit: since}}, 0, false
+		r.state.At, r.state.Seen, r.diverged = position{since, transaction{Commit: since}}, 0, nil
 		r.state.Epoch++
 	}
 	for i, t := range tables {
@@ -213,7 +214,7 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 	if r.bounded() {
 		r.state.Slot = ""
 	}
-	r.accepts, r.mayDiverge = false, r.accepts
+	r.accepts, r.mayDiverge = false, r.mayDiverge || r.accepts
 	return nil
 }
 
@@ -313,18 +314,24 @@ func (r *reader) setHorizon(ctx context.Context) error {
 	return err
 }
 
-// diverge handles a log that differs from the one that the job has read. The slot shows that only after the reader has connected, so
-// an acceptance is used for another connection.
-func (r *reader) diverge() error {
+// diverge handles a log that differs from the one that the job has read, or that cannot be decoded. The slot shows that only after the
+// reader has connected, so an acceptance is used for another connection.
+func (r *reader) diverge(g *gap) error {
 	if !r.mayDiverge {
-		return r.suspend(r.lostHistory())
+		return r.suspend(g)
 	}
-	r.diverged, r.accepts = true, true
+	r.diverged, r.accepts = g, true
 	return errDiverged
 }
 
-// warn points out settings with which the slot can harm the database (P5).
+// warn points out settings with which the slot can harm the database (P5), and keys that the user may not expect.
 func (r *reader) warn(s server) {
+	for _, t := range r.tables {
+		if t.Displaced && r.Emit != emitInserts {
+			r.noticeOnce("key-"+t.Name, fmt.Sprintf("the changes of %s have the key (%s) of its replica identity, and a copy needs that key too; "+
+				"for the primary key, run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", t.Name, t.keyList()))
+		}
+	}
 	if s.Unlimited {
 		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s keeps the write-ahead log without a limit, and can fill the "+
 			"database's disk; set one, for example with: ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf();", r.slot()))

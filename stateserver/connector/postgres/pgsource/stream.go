@@ -39,7 +39,7 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 		}
 		return bufferedConn{conn, bufio.NewReaderSize(&gatherer{Reader: conn}, streamBuffer)}, nil
 	}
-	pg, err := pgconn.ConnectConfig(ctx, pc)
+	pg, err := logIn(ctx, pc)
 	if hasCode(err, noPrivilege) {
 		return nil, needsUser("the user may not read the write-ahead log; as a superuser, run: ALTER ROLE %s REPLICATION; or on Amazon RDS: GRANT rds_replication TO %[1]s;", c.user())
 	}

@@ -65,7 +65,7 @@ func (t valueType) encoder(documents bool) encoder {
 
 func appendText(dst, text []byte) []byte {
 	out, err := rows.AppendText(dst, text)
-	if err != nil { // the server converts text to UTF-8, or fails
+	if err != nil { // the layout rejects the record
 		return append(dst, rows.Quote(string(text))...)
 	}
 	return out
