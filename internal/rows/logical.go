@@ -84,7 +84,7 @@ func (t Temporal) Printer() func(dst []byte, n int64) ([]byte, error) {
 	return func(dst []byte, n int64) ([]byte, error) {
 		if midnight <= n && n < next {
 			nanos := uint64(n-midnight) * uint64(t.Unit)
-			return appendClock(append(dst, date[:]...), uint32(nanos/1e9), int(nanos%1e9), t.Kind), nil
+			return appendClock(append(dst, date[:]...), uint32(nanos/1e9), uint32(nanos%1e9), t.Kind), nil
 		}
 		out, err := t.Append(dst, n)
 		if text := out[len(dst):]; n >= 0 && n < math.MaxInt64-perDay && len(text) > dateBytes && text[dateBytes-1] == 'T' {

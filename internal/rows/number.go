@@ -239,24 +239,6 @@ func AppendDecimal(dst []byte, unscaled int64, scale int) []byte {
 	return appendDigits(dst, strconv.AppendInt(make([]byte, 0, 20), unscaled, 10), scale)
 }
 
-// appendScaled appends n with a decimal point before its last `scale` digits. `scale` is between 1 and 18.
-func appendScaled(dst []byte, n int64, scale int) []byte {
-	var text [20]byte
-	rest, i, point := uint64(n), len(text), len(text)-scale-1
-	if n < 0 {
-		dst, rest = append(dst, '-'), -rest
-	}
-	for rest > 0 || i >= point {
-		i--
-		if i == point {
-			text[i] = '.'
-		} else {
-			text[i], rest = '0'+byte(rest%10), rest/10
-		}
-	}
-	return append(dst, text[i:]...)
-}
-
 func appendDigits(dst, signed []byte, scale int) []byte {
 	n := Number{signed[0] == '-', signed, scale}
 	if n.Negative || signed[0] == '0' {

@@ -51,10 +51,8 @@ func skipDigits(b []byte, i int) int {
 
 // skipPlain skips ASCII that needs no escape, eight bytes at a time.
 func skipPlain(b []byte, i int) int {
-	const ones = 0x0101010101010101
 	for ; i+8 <= len(b); i += 8 {
-		w := binary.LittleEndian.Uint64(b[i:])
-		if m := (w | (w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) & (ones * 0x80); m != 0 {
+		if m := Unplain(binary.LittleEndian.Uint64(b[i:])); m != 0 {
 			return i + bits.TrailingZeros64(m)/8
 		}
 	}
@@ -62,6 +60,12 @@ func skipPlain(b []byte, i int) int {
 		i++
 	}
 	return i
+}
+
+// Unplain returns a word whose lowest set bit is in the first byte of w that is not ASCII or needs an escape in JSON. It returns 0 if w
+// has no such byte.
+func Unplain(w uint64) uint64 {
+	return (w | (w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) & (ones * 0x80)
 }
 
 func skipString(b []byte, i int) int {

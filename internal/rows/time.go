@@ -257,21 +257,7 @@ func AppendTime(dst []byte, t time.Time, kind Kind) []byte {
 		dst = append(dst, 'T')
 	}
 	hour, minute, second := t.Clock()
-	return appendClock(dst, uint32(hour*3600+minute*60+second), t.Nanosecond(), kind)
-}
-
-// appendClock appends the rest of a time's JSON string, from the second of the day on.
-func appendClock(dst []byte, second uint32, nanos int, kind Kind) []byte {
-	dst = appendPair(append(appendPair(append(appendPair(dst, int(second/3600)), ':'), int(second/60%60)), ':'), int(second%60))
-	if nanos != 0 {
-		for dst = append(dst, '.'); nanos != 0; nanos = nanos % 1e6 * 1e3 {
-			dst = appendPair(append(dst, '0'+byte(nanos/1e8)), nanos/1e6%100)
-		}
-	}
-	if kind == Instant {
-		dst = append(dst, 'Z')
-	}
-	return append(dst, '"')
+	return appendClock(dst, uint32(hour*3600+minute*60+second), uint32(t.Nanosecond()), kind)
 }
 
 func appendYear(dst []byte, year int) []byte {

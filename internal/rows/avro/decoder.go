@@ -23,6 +23,9 @@ type decoder struct {
 	depth   int
 	skipped int // bytes of JSON that the reader has no field for
 	checker rows.Checker
+	// `padded` holds a copy of the payload if the schema has plain fields.
+	padded   []byte
+	hasPlain bool
 
 	records  map[[2]*node]*decode
 	defaults defaults
@@ -45,7 +48,7 @@ func (s *Schema) ConnectDecoder(reader *Schema, connect ConnectTypes) rows.Trans
 		if root.Type == "bytes" && !root.isDecimal() { // Confluent's serializers write top-level bytes without a length
 			return rows.AppendBytes(dst, payload), nil
 		}
-		d.in, d.short, d.depth, d.skipped = payload, false, 0, 0
+		d.in, d.short, d.depth, d.skipped = d.pad(payload), false, 0, 0
 		dst, err := value(dst)
 		if d.short {
 			err = errShort
@@ -164,7 +167,7 @@ func (d *decoder) branch(w, union *node) decode {
 	if w.isNull() || !union.isTagged() {
 		return value
 	}
-	return d.object([]field{{union.children[i].name, rows.Label(union.children[i].name), value}})
+	return d.object([]field{{name: union.children[i].name, label: rows.Label(union.children[i].name), value: value}})
 }
 
 func (d *decoder) enum(w, r *node) decode {
@@ -190,6 +193,7 @@ type field struct {
 	name  string
 	label []byte // nil if the reader has no such field
 	value decode
+	plainField
 }
 
 func (d *decoder) record(w, r *node) decode {
@@ -204,16 +208,17 @@ func (d *decoder) record(w, r *node) decode {
 	}
 	for j, f := range r.Fields {
 		names := append([]string{f.Name}, f.Aliases...)
+		label := rows.Label(f.Name)
 		if k := slices.IndexFunc(names, func(name string) bool { _, ok := written[name]; return ok }); k >= 0 {
 			i := written[names[k]]
-			fields[i] = field{f.Name, rows.Label(f.Name), d.compile(w.children[i], r.children[j])}
+			fields[i] = field{f.Name, label, d.compile(w.children[i], r.children[j]), d.plain(label, w.children[i], r.children[j])}
 		} else {
-			fields = append(fields, field{f.Name, rows.Label(f.Name), d.defaultOf(r, j)})
+			fields = append(fields, field{name: f.Name, label: label, value: d.defaultOf(r, j)})
 		}
 	}
 	for i, child := range w.children {
 		if fields[i].value == nil {
-			fields[i] = field{w.Fields[i].Name, nil, d.skip(child)}
+			fields[i] = field{name: w.Fields[i].Name, value: d.skip(child)}
 		}
 	}
 	*compiled = d.object(fields)
@@ -259,7 +264,15 @@ func (d *decoder) object(fields []field) decode {
 			return dst, err
 		}
 		dst = append(dst, '{')
-		for i := range fields {
+		for i := 0; i < len(fields); i++ {
+			if fields[i].kind != notPlain {
+				var done int
+				dst, done = d.plainFields(dst, fields[i:])
+				i += done
+				if i == len(fields) {
+					break
+				}
+			}
 			f, start := &fields[i], len(dst)
 			if dst, err = f.value(append(dst, f.label...)); err != nil {
 				return dst, rows.InColumn(f.name, err)

@@ -48,10 +48,7 @@ func (d *decoder) scalar(w, r *node) decode {
 }
 
 func (d *decoder) integer(w, r *node) decode {
-	t, isTime := w.temporal()
-	if !isTime {
-		t, isTime = r.temporal()
-	}
+	t, isTime := temporalOf(w, r)
 	narrow, isFloat, bits := w.Type == "int", r.Type == "float" || r.Type == "double", widths[r.Type]
 	if !narrow && !isFloat && !isTime {
 		return func(dst []byte) ([]byte, error) { return strconv.AppendInt(dst, d.long(), 10), nil }
@@ -69,6 +66,14 @@ func (d *decoder) integer(w, r *node) decode {
 			return strconv.AppendInt(dst, n, 10), nil
 		}
 	}
+}
+
+// temporalOf returns the writer's logical type for a time, or else the reader's.
+func temporalOf(w, r *node) (rows.Temporal, bool) {
+	if t, isTime := w.temporal(); isTime {
+		return t, true
+	}
+	return r.temporal()
 }
 
 func bytesPrinter(w, r *node) rows.Transcoder {

@@ -119,6 +119,9 @@ func (n *node) isTagged() bool {
 	return len(n.children) > 2 || len(n.children) == 2 && !slices.ContainsFunc(n.children, (*node).isNull)
 }
 
+// isOptional reports whether a type is a union of null and one other type.
+func (n *node) isOptional() bool { return n.Type == "union" && len(n.children) == 2 && !n.isTagged() }
+
 func (n *node) isDecimal() bool { return n.LogicalType == "decimal" && n.Precision > 0 }
 func (n *node) isUUID() bool    { return n.LogicalType == "uuid" && n.Type == "fixed" && n.Size == 16 }
 
