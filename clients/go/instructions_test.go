@@ -2,6 +2,7 @@ package holdfast_test
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"testing"
 	"time"
@@ -66,6 +67,33 @@ func TestInstructions_JSON(t *testing.T) {
 				_, decodeErr := holdfast.JSON[bid](record)
 				if _, err := codec.Decode(stored); err != nil || decodeErr != nil {
 					t.Fatal(err, decodeErr)
+				}
+			}
+			m.End()
+		}
+	})
+}
+
+// What it costs to decode a row of ten columns, as the nodes write it.
+func TestInstructions_FromRow(t *testing.T) {
+	type order struct {
+		ID, Customer  int64
+		Product, Note string
+		Quantity      int32
+		Amount        json.Number
+		Discount      float64
+		Paid          bool
+		Placed        time.Time
+		Country       string
+	}
+	record := holdfast.Record{Value: []byte(`{"ID":123456,"Customer":4711,"Product":"lantern","Note":"leave at the door","Quantity":3,"Amount":"234.50",` +
+		`"Discount":0.25,"Paid":true,"Placed":"2026-03-29T01:30:00.123Z","Country":"DE"}`)}
+	instructions.Check(t, fewRecords, func(m *instructions.Meter) {
+		for m.More() {
+			m.Begin()
+			for range fewRecords {
+				if _, err := holdfast.FromRow[order](record); err != nil {
+					t.Fatal(err)
 				}
 			}
 			m.End()

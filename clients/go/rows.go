@@ -21,7 +21,8 @@ func FromRow[T any](r Record) (v T, err error) {
 	if r.Value == nil {
 		return v, errors.New("expected a row, but the record has no value; if the topic has tombstones, handle them in your own deserializer")
 	}
-	return rowcodec.Decode[T](r.Value)
+	err = rowcodec.DecodeInto(r.Value, &v)
+	return v, err
 }
 
 // ToRow is the [Serializer] for files, PostgreSQL, and Kafka topics with a format. It works like [JSONSerializer], but also writes

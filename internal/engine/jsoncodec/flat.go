@@ -28,6 +28,7 @@ type flatField struct {
 	kind        flatKind
 	omitEmpty   bool
 	offset      uintptr
+	lead        lead
 }
 
 type flatKind byte
@@ -67,6 +68,10 @@ func newFlat(t reflect.Type) *flatStruct {
 		field := flatField{name: name, label: `"` + name + `":`, kind: kind, omitEmpty: options != "", offset: f.Offset}
 		field.start = firstWord([]byte(field.label))
 		field.mask = ^uint64(0) >> (64 - 8*min(len(field.label), 8))
+		field.lead = newLead("," + field.label)
+		if len(s.fields) == 0 {
+			field.lead = newLead("{" + field.label)
+		}
 		s.fields = append(s.fields, field)
 	}
 	return s

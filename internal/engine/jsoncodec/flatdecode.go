@@ -7,10 +7,10 @@ import (
 	"unsafe"
 )
 
-// DecodeFlat is like Decode, but only for a flat struct. It returns false for any other type or text.
-func DecodeFlat[T any](b []byte) (v T, ok bool) {
-	ok = traitsOf[T]().flat.tryDecode(b, unsafe.Pointer(&v))
-	return v, ok
+// DecodeFlat is like Decode, but only for a flat struct, which must be empty. For any other type or text it returns false, and may have
+// set some fields.
+func DecodeFlat[T any](b []byte, v *T) bool {
+	return traitsOf[T]().flat.tryDecode(b, unsafe.Pointer(v))
 }
 
 // tryDecode fills the empty struct at the given address, and reports whether the text was flat. If not, it may have set some fields.
@@ -39,8 +39,13 @@ func (s *sharedStrings) set(to unsafe.Pointer, offset uintptr, text []byte) {
 		*(*string)(unsafe.Add(to, offset)) = string(text)
 		return
 	}
-	s.bytes += copy(s.text[s.bytes:], text)
-	s.fields[s.count].offset, s.fields[s.count].length = uint32(offset), uint32(len(text))
+	s.add(offset, copy(s.text[s.bytes:], text))
+}
+
+// `add` gives the next n bytes of the text to the string at an offset.
+func (s *sharedStrings) add(offset uintptr, n int) {
+	s.fields[s.count].offset, s.fields[s.count].length = uint32(offset), uint32(n)
+	s.bytes += n
 	s.count++
 }
 
@@ -58,8 +63,13 @@ func (s *flatStruct) decode(b []byte, to unsafe.Pointer) bool {
 		return false
 	}
 	var texts sharedStrings
-	var seen uint64 // has a bit for each of the first 64 fields
-	for next := 0; len(b) > 1; {
+	next, end := s.decodeOrdered(b, to, &texts)
+	b = b[end:]
+	if len(b) == 0 || end > 0 && len(b) > 1 && b[0] != ',' {
+		return false
+	}
+	seen := uint64(1)<<next - 1 // has a bit for each of the first 64 fields
+	for len(b) > 1 {
 		b = afterSpace(b[1:]) // the final brace stays, so b is never empty
 		index, n := s.member(b, next)
 		if n == 0 || n == len(b) {
@@ -132,8 +142,9 @@ func (f *flatField) decode(b []byte, to unsafe.Pointer, texts *sharedStrings) (n
 		}
 	case flatNumber:
 		var digits []byte
-		digits, n = plainNumber(b)
-		texts.set(to, f.offset, digits)
+		if digits, n = plainNumber(b); n > 0 {
+			texts.set(to, f.offset, digits)
+		}
 	case flatTime:
 		if *(*time.Time)(at), n = plainInstant(b); n > 0 {
 			break

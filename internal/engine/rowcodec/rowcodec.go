@@ -19,10 +19,20 @@ import (
 )
 
 // Decode decodes a row into a T. In a map[string]any, numbers become json.Number, so that they lose no digits.
-func Decode[T any](row []byte) (T, error) {
-	if v, ok := jsoncodec.DecodeFlat[T](row); ok {
-		return v, nil
+func Decode[T any](row []byte) (v T, err error) {
+	err = DecodeInto(row, &v)
+	return v, err
+}
+
+// DecodeInto is like Decode, but saves a copy of the value. *v must be the zero value.
+func DecodeInto[T any](row []byte, v *T) (err error) {
+	if !jsoncodec.DecodeFlat(row, v) {
+		*v, err = decodeAny[T](row)
 	}
+	return err
+}
+
+func decodeAny[T any](row []byte) (T, error) {
 	if _, untyped := any((*T)(nil)).(*map[string]any); !untyped && !contentsOf(reflect.TypeFor[T]()).sqlNull {
 		if v, err := jsoncodec.Decode[T](row); err == nil {
 			return v, nil
