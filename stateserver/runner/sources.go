@@ -97,7 +97,7 @@ func rowsOf(keys, headers, positions bool) rounds.Reader {
 			}
 			r.More, room = &room[0], room[1:]
 			if headers {
-				r.More.Has, r.More.Headers = rounds.HasHeaders, appendHeaders([]byte{}, run.Record(i).Headers())
+				r.More.Has, r.More.Headers = rounds.HasHeaders, appendHeaders([]byte{}, run.Headers(i))
 			}
 			if positions {
 				at := run.Origin(i)

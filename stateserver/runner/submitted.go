@@ -77,7 +77,7 @@ func edgeRowsOf(s *simplev1.Step) rounds.Reader {
 				r.Value = markUnreadable(r.Value, why)
 			}
 			if headers {
-				list = appendNullable(appendHeaders(list[:0], run.Record(i).Headers()), r.Value)
+				list = appendNullable(appendHeaders(list[:0], run.Headers(i)), r.Value)
 				r.Value = list
 			}
 			return r

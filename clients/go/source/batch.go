@@ -62,6 +62,15 @@ func (b *Batch) Append(e Entry) {
 	b.rows = append(b.rows, r)
 }
 
+// AppendDecoded adds record i of another batch, with a new key, value and timestamp, and without headers.
+func (b *Batch) AppendDecoded(from *Batch, i int, key, value []byte, timestampMillis int64) {
+	b.rows = append(b.rows, from.rows[i])
+	r := &b.rows[len(b.rows)-1]
+	r.TimestampMillis = timestampMillis
+	r.KeyFrom, r.KeyTo = b.put(key)
+	r.ValueFrom, r.ValueTo = b.put(value)
+}
+
 // `head` records that the n rows starting at index `from` have headers after their values.
 func (b *Batch) head(from, n int) {
 	if last := len(b.headed) - 1; last >= 0 && b.headed[last].to == from {

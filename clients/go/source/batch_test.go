@@ -116,3 +116,19 @@ func TestBatch_DeleteByHeader(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestBatch_AppendDecodedKeepsThePositionAndDropsHeaders(t *testing.T) {
+	var from, to Batch
+	from.Append(Entry{Offset: 6, Value: []byte("raw")})
+	from.Append(Entry{Split: 1, Offset: 7, LeaderEpoch: 3, Headers: []Header{{Key: "h"}}})
+	from.Append(Entry{Offset: 8})
+	if len(from.Headers(0)) != 0 || len(from.Headers(1)) != 1 || len(from.Headers(2)) != 0 {
+		t.Errorf("expected a header for the second record only, got %v, %v and %v", from.Headers(0), from.Headers(1), from.Headers(2))
+	}
+	to.AppendDecoded(&from, 1, nil, []byte("row"), 5)
+	to.Append(Entry{Offset: 9, Key: []byte("\x02key"), Headers: []Header{{Key: "h"}}})
+	r := to.Record(0, &Split{})
+	if to.Split(0) != 1 || r.Offset != 7 || to.LeaderEpoch(0) != 3 || r.TimestampMillis != 5 || r.Key != nil || string(r.Value) != "row" || to.Headers(0) != nil {
+		t.Errorf("expected the row at the original position, got %+v with the headers %v", r, to.Headers(0))
+	}
+}

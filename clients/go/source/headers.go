@@ -22,6 +22,14 @@ func (r Record) Headers() []Header {
 	return all
 }
 
+// Headers returns the headers of record i, like [Record.Headers].
+func (b *Batch) Headers(i int) []Header {
+	if end := int(b.rows[i].ValueTo); len(b.headed) == 0 || uint(end) >= uint(len(b.data)) || b.data[end] == 0 { // there is no count, or it is 0
+		return nil
+	}
+	return Record{batch: b, row: int32(i)}.Headers()
+}
+
 // Header returns the value of the last header with the given key, like Kafka's lastHeader. It returns nil if there is no such
 // header or the header's value is null. The bytes remain valid for as long as the record's Value does.
 func (r Record) Header(key string) (value []byte) {

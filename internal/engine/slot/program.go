@@ -73,6 +73,9 @@ func (r *Run) Record(i int) source.Record {
 	return r.batch.Record(r.from+i, r.split(i))
 }
 
+// Headers returns the headers of record i.
+func (r *Run) Headers(i int) []source.Header { return r.batch.Headers(r.from + i) }
+
 // Partition returns the partition of record i.
 func (r *Run) Partition(i int) uint32 { return r.split(i).Partition }
 

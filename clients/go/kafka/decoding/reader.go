@@ -103,35 +103,46 @@ func (r *reader) shrink() {
 
 // decodeNext decodes the next record and adds it to the batch. After an error, the same record is still the next one to decode.
 func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
-	split := r.polled.Split(r.done)
-	record := r.polled.Record(r.done, &r.splits[split])
-	e := source.Entry{
-		Split: split, Offset: record.Offset, LeaderEpoch: r.polled.LeaderEpoch(r.done), TimestampMillis: record.TimestampMillis,
-		Key: record.Key, Value: record.Value, Headers: record.Headers(),
-	}
-	m := messageformat.Message{Topic: record.Topic, Key: e.Key, Value: e.Value, TimestampMillis: e.TimestampMillis}
-	if e.Headers != nil {
+	from, i := &r.polled, r.done
+	split, headers := &r.splits[from.Split(i)], from.Headers(i)
+	var m messageformat.Message // a literal would be built and then copied
+	m.Topic, m.Key, m.Value, m.TimestampMillis = split.Topic, from.Key(i), from.Value(i), from.TimestampMillis(i)
+	if headers != nil {
+		record := from.Record(i, split)
 		m.KeySchema, m.ValueSchema = record.Header(messageformat.KeySchemaHeader), record.Header(messageformat.ValueSchemaHeader)
 	}
-	if size := len(e.Key) + len(e.Value); size >= budget.LargeRecord {
+	if size := len(m.Key) + len(m.Value); size >= budget.LargeRecord {
 		r.large = true
 		if err := r.memory.Await(2 * int64(min(size, rows.MaxRecord))); err != nil { // for the message and its row
 			return err
 		}
 	}
 	switch keep, err := r.decoder.Decode(ctx, &m); {
+	case keep && headers == nil:
+		b.AppendDecoded(from, i, m.Key, m.Value, m.TimestampMillis)
 	case keep:
+		e := r.nextEntry(headers)
 		// Drop the headers that identify the message's schema. They would be wrong in the output of a sink that copies headers.
 		e.Headers = slices.DeleteFunc(e.Headers, func(h source.Header) bool { return r.decoder.Consumes(h.Key) })
 		e.Key, e.Value, e.TimestampMillis = m.Key, m.Value, m.TimestampMillis
 		b.Append(e)
 	case errors.As(err, new(*rows.Rejection)):
-		b.AppendUnreadable(e, err)
+		b.AppendUnreadable(r.nextEntry(headers), err)
 	case err != nil:
-		return fmt.Errorf("offset %d of %s[%d]: %w", record.Offset, record.Topic, record.Partition, err)
+		return fmt.Errorf("offset %d of %s[%d]: %w", from.Offset(i), split.Topic, split.Partition, err)
 	}
 	r.large = r.large || len(m.Value) >= budget.LargeRecord
-	r.positions[split].NextOffset, r.positions[split].LeaderEpoch = e.Offset+1, e.LeaderEpoch
+	at := &r.positions[from.Split(i)]
+	at.NextOffset, at.LeaderEpoch = from.Offset(i)+1, from.LeaderEpoch(i)
 	r.done++
 	return nil
+}
+
+// nextEntry returns the next record as Kafka has it, given the record's headers.
+func (r *reader) nextEntry(headers []source.Header) source.Entry {
+	from, i := &r.polled, r.done
+	return source.Entry{
+		Split: from.Split(i), Offset: from.Offset(i), LeaderEpoch: from.LeaderEpoch(i), TimestampMillis: from.TimestampMillis(i),
+		Key: from.Key(i), Value: from.Value(i), Headers: headers,
+	}
 }
