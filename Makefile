@@ -234,7 +234,7 @@ conformance-planted: venv-python ## plants the bugs of clients/conformance/DESIG
 
 # The packages whose hottest functions have limits.
 INSTRUCTIONS_PKGS := ./clients/go ./clients/go/kafka/internal/fetch ./internal/engine/rounds ./internal/engine/workingcopy \
-  ./internal/rows/fileformat ./internal/rows/messageformat ./stateserver/backend/filesystem \
+  ./internal/grpccodec ./internal/rows/fileformat ./internal/rows/messageformat ./stateserver/backend/filesystem \
   ./stateserver/connector/kafka ./stateserver/connector/postgres ./stateserver/shortcut
 
 .PHONY: instructions

@@ -53,30 +53,44 @@ func UnmarshalOutput(b []byte, m proto.Message) (shares bool, _ error) {
 // Borrowed receives a HostMessage. With Codec, the values of an Input may point into a buffer of the pool.
 type Borrowed struct {
 	*holdfastv1.HostMessage
-	buffer mem.Buffer
+	// MoreValues continues the values of an Input, in the buffers in which they have arrived.
+	MoreValues mem.BufferSlice
+	buffer     mem.Buffer
 }
 
-// Return gives the buffer back, after which the values must not be used. Without a call, the buffer is garbage collected.
+// Return gives the buffers back, after which the values must not be used. Without a call, the buffers are garbage collected.
 func (m *Borrowed) Return() {
 	if m.buffer != nil {
 		m.buffer.Free()
-		m.buffer = nil
+		m.MoreValues.Free()
+		m.buffer, m.MoreValues = nil, nil
 	}
 }
 
 func (m *Borrowed) unmarshal(data mem.BufferSlice) error {
-	m.buffer = Join(data)
-	b := m.buffer.ReadOnlyData()
-	if len(b) < sharedFrom {
-		defer m.Return()
-		return proto.Unmarshal(b, m.HostMessage)
+	if data.Len() < sharedFrom {
+		b := Join(data)
+		defer b.Free()
+		return proto.Unmarshal(b.ReadOnlyData(), m.HostMessage)
+	}
+	whole := buffers.Get(data.Len())
+	m.buffer = mem.NewBuffer(whole, buffers)
+	j := joiner{whole: *whole, rest: data}
+	if !j.endsWith(inputValues) {
+		j.join(len(j.whole))
 	}
 	m.Reset()
-	err := mergeSharing(b, m.ProtoReflect(), inputValues)
-	if m.GetInput() == nil {
+	if err := mergeSharing(j.whole, m.ProtoReflect(), inputValues); err != nil || m.GetInput() == nil {
 		m.Return()
+		return err
 	}
-	return err
+	if missing := j.rest.Len(); missing > 0 {
+		batch := m.GetInput().GetBatch()
+		batch.Values = slices.Clip(batch.Values[:len(batch.Values)-missing])
+		m.MoreValues = slices.Clone(j.rest)
+		m.MoreValues.Ref()
+	}
+	return nil
 }
 
 // mergeSharing merges the encoded message b into m. The field of bytes at the end of the path points into b.
@@ -115,23 +129,26 @@ func cutField(b []byte, field protowire.Number) (before, content, after []byte, 
 // Send has returned, so the values must never change.
 func marshalInput(input *holdfastv1.Input) (mem.BufferSlice, error) {
 	rest := without(input, inputValues[1]).(*holdfastv1.Input)
-	columns, values := without(input.GetBatch(), inputValues[2]), input.GetBatch().GetValues()
+	others, values := without(input.Batch, inputValues[2], keyLengths, valueLengths, timestamps, recordOrigins, recordOffsets), input.Batch.Values
+	room := buffers.Get(mostColumnBytes(input.Batch))
+	defer buffers.Put(room)
+	columns := appendColumns((*room)[:0], input.Batch)
 	fieldBytes := func(field protoreflect.FieldDescriptor, content int) int {
 		return protowire.SizeTag(field.Number()) + protowire.SizeBytes(content)
 	}
-	batchBytes := proto.Size(columns) + fieldBytes(inputValues[2], len(values))
+	batchBytes := proto.Size(others) + len(columns) + fieldBytes(inputValues[2], len(values))
 	inputBytes := proto.Size(rest) + fieldBytes(inputValues[1], batchBytes)
 	head := buffers.Get(fieldBytes(inputValues[0], inputBytes) - len(values))
 	how := proto.MarshalOptions{UseCachedSize: true}
 	b, err := how.MarshalAppend(beginField((*head)[:0], inputValues[0], inputBytes), rest)
 	if err == nil {
-		b, err = how.MarshalAppend(beginField(b, inputValues[1], batchBytes), columns)
+		b, err = how.MarshalAppend(beginField(b, inputValues[1], batchBytes), others)
 	}
 	if err != nil {
 		buffers.Put(head)
 		return nil, err
 	}
-	*head = beginField(b, inputValues[2], len(values))
+	*head = beginField(append(b, columns...), inputValues[2], len(values))
 	return mem.BufferSlice{mem.NewBuffer(head, buffers), mem.SliceBuffer(values)}, nil
 }
 
@@ -139,12 +156,12 @@ func beginField(b []byte, field protoreflect.FieldDescriptor, length int) []byte
 	return protowire.AppendVarint(protowire.AppendTag(b, field.Number(), protowire.BytesType), uint64(length))
 }
 
-// `without` returns a shallow copy of m that lacks one field.
-func without(m proto.Message, omitted protoreflect.FieldDescriptor) proto.Message {
+// `without` returns a shallow copy of m that lacks some fields.
+func without(m proto.Message, omitted ...protoreflect.FieldDescriptor) proto.Message {
 	from := m.ProtoReflect()
 	to := from.New()
 	for field, value := range from.Range {
-		if field != omitted {
+		if !slices.Contains(omitted, field) {
 			to.Set(field, value)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/instructions"
 	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -34,6 +35,7 @@ func TestInput_IsAnOrdinaryMessageOnTheWire(t *testing.T) {
 		plain, borrowed := new(holdfastv1.HostMessage), &Borrowed{HostMessage: new(holdfastv1.HostMessage)}
 		require.NoError(t, proto.Unmarshal(data.Materialize(), plain))
 		require.NoError(t, Codec{}.Unmarshal(data, borrowed))
+		complete(borrowed)
 		if data.Len() != proto.Size(sent) || !proto.Equal(plain, sent) || !proto.Equal(borrowed.HostMessage, sent) {
 			t.Errorf("an input with %d bytes of values has changed on its way", size)
 		}
@@ -91,4 +93,80 @@ func TestUnmarshalOutput_AgreesWithUnmarshal(t *testing.T) {
 			t.Fatalf("%x ... %x: got the error %v, want %v, or another message", b[:70], b[len(b)-70:], err, wantErr)
 		}
 	}
+}
+
+// `complete` moves all values of an Input into its batch.
+func complete(m *Borrowed) {
+	if batch := m.GetInput().GetBatch(); batch != nil {
+		batch.Values = append(batch.Values, m.MoreValues.Materialize()...)
+	}
+}
+
+func randomInput(r *rand.Rand) *holdfastv1.HostMessage {
+	b := batchOf(sharedFrom + r.IntN(sharedFrom))
+	for i := range b.Values {
+		b.Values[i] = byte(i / 7)
+	}
+	for range r.IntN(1 << r.IntN(10)) {
+		b.KeyLengths, b.ValueLengths = append(b.KeyLengths, r.Uint32()>>r.IntN(32)), append(b.ValueLengths, r.Uint32())
+		b.TimestampsMs, b.RecordOffsets = append(b.TimestampsMs, int64(r.Uint64())>>r.IntN(64)), append(b.RecordOffsets, int64(r.Uint64()))
+		b.RecordOrigins = append(b.RecordOrigins, r.Uint32N(200))
+	}
+	return &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Input{Input: &holdfastv1.Input{InputSeq: r.Uint64(), Batch: b}}}
+}
+
+// The bytes arrive in pieces of any size. Some have the library's order of fields, a second message after them, or damage.
+func TestBorrowed_AgreesWithUnmarshal(t *testing.T) {
+	r, inPieces := rand.New(rand.NewPCG(2, 2)), 0
+	for range 1500 {
+		sent, want := randomInput(r), new(holdfastv1.HostMessage)
+		data, err := Codec{}.Marshal(sent)
+		require.NoError(t, err)
+		b := data.Materialize()
+		if err := proto.Unmarshal(b, want); err != nil || !proto.Equal(want, sent) || len(b) != proto.Size(sent) {
+			t.Fatalf("an input has changed when it was encoded: %v", err)
+		}
+		switch r.IntN(8) {
+		case 0:
+			b, err = proto.Marshal(sent)
+		case 1:
+			b, err = proto.MarshalOptions{}.MarshalAppend(b, randomInput(r))
+		case 2, 3:
+			b[r.IntN(80)] = byte(r.IntN(256))
+		case 4:
+			b = b[:len(b)-1-r.IntN(50)]
+		}
+		require.NoError(t, err)
+		var pieces mem.BufferSlice
+		for piece := range slices.Chunk(b, 1+r.IntN(1<<r.IntN(15))) {
+			pieces = append(pieces, mem.SliceBuffer(piece))
+		}
+		got := &Borrowed{HostMessage: new(holdfastv1.HostMessage)}
+		err, wantErr := Codec{}.Unmarshal(pieces, got), proto.Unmarshal(b, want)
+		complete(got)
+		if (err == nil) != (wantErr == nil) || err == nil && !proto.Equal(got.HostMessage, want) {
+			t.Fatalf("the message that begins with %.80x gave %v, but the library gives another message or %v", b, err, wantErr)
+		}
+		inPieces += min(len(got.MoreValues), 1)
+		got.Return()
+	}
+	if inPieces < 500 {
+		t.Errorf("only %d inputs kept their pieces", inPieces)
+	}
+}
+
+func TestInstructions_Columns(t *testing.T) {
+	const records = 64
+	b := &holdfastv1.OutputBatch{KeyLengths: make([]uint32, records)}
+	for i := range int64(records) {
+		b.ValueLengths, b.TimestampsMs, b.RecordOffsets = append(b.ValueLengths, 200), append(b.TimestampsMs, 1_700_000_000_000+i), append(b.RecordOffsets, 1000+i)
+	}
+	room := make([]byte, 0, mostColumnBytes(b))
+	instructions.Check(t, records, func(m *instructions.Meter) {
+		for m.More() {
+			m.Begin()
+			appendColumns(room, b)
+			m.End()
+		}
+	})
 }

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
+
+	"google.golang.org/grpc/mem"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/grpccodec"
@@ -96,7 +99,7 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 			if !known {
 				b.Err = fmt.Errorf("the state host sent records on the edge %d, which is not an input of this subtask", m.GetEdgeId())
 			} else {
-				b.origins, b.Err = room.fill(&b.Batch, m.GetBatch(), edge)
+				b.origins, b.Err = room.fill(&b.Batch, m.GetBatch(), next.MoreValues, edge)
 			}
 		}
 		next.Return() // the batch has its own copy
@@ -117,7 +120,8 @@ type columnRoom struct {
 var errColumns = errors.New("the state host sent a batch whose columns have different lengths")
 
 // `fill` appends the records of the batch `from` to the batch `to`. Each record keeps the offset that it has in its source.
-func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split int) (origins, error) {
+// moreValues continues the batch's values.
+func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, moreValues mem.BufferSlice, split int) (origins, error) {
 	keys, values, times := from.GetKeyLengths(), from.GetValueLengths(), from.GetTimestampsMs()
 	if len(values) != len(keys) || len(times) != len(keys) {
 		return origins{}, errColumns
@@ -126,19 +130,22 @@ func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split 
 	if err != nil {
 		return origins{}, err
 	}
-	c.rows = c.rows[:0]
-	key, value := 0, len(from.GetKeys())
+	c.rows = slices.Grow(c.rows[:0], len(keys))[:len(keys)]
+	key, value, size := 0, len(from.GetKeys()), len(from.GetKeys())+len(from.GetValues())+moreValues.Len()
 	for i := range keys {
-		r := source.Row{Offset: began.offset(from, i), TimestampMillis: times[i], Split: int32(split), LeaderEpoch: -1}
+		r := &c.rows[i]
+		r.Offset, r.TimestampMillis, r.Split, r.LeaderEpoch = began.offset(from, i), times[i], int32(split), -1
 		r.KeyFrom, r.KeyTo, key = place(key, keys[i])
 		r.ValueFrom, r.ValueTo, value = place(value, values[i])
-		if key > len(from.GetKeys()) || value > len(from.GetKeys())+len(from.GetValues()) {
+		if key > len(from.GetKeys()) || value > size {
 			return origins{}, errColumns
 		}
-		c.rows = append(c.rows, r)
 	}
 	to.AppendRows(from.GetKeys(), c.rows)
 	to.AppendRows(from.GetValues(), nil) // the rows expect the values directly after the keys
+	for _, piece := range moreValues {
+		to.AppendRows(piece.ReadOnlyData(), nil)
+	}
 	return began, nil
 }
 
