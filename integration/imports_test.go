@@ -97,7 +97,7 @@ var serverRooms = map[string][]string{
 	"history":   {"link", "jobview"},
 	"console":   {"access", "values", "jobview"},
 	"exchange":  {"failure", "link", "watermark"},
-	"stream":    {"inspect", "failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
+	"stream":    {"inspect", "failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage", "shortcut"},
 	"tracing":   {},
 	"upstream":  {"connector"},
 	"runner":    {"connector"},

@@ -32,6 +32,8 @@ type frame struct {
 	cost int
 	// `message` is the client's message that the frame came from, or nil.
 	message *message
+	// giveBack is set if the batch's values are lent, and no other frame has them. It does not travel to another node.
+	giveBack func(values []byte)
 }
 
 // `way` identifies the sequence of frames from one sender to one target in one epoch. The frames are numbered consecutively.

@@ -255,7 +255,7 @@ func (q *queue) fly(seq uint64, record uint32) bool {
 			f.add(q.edges[x.edge], x.batch)
 		}
 	}
-	q.flight = f
+	q.flight, q.loans = f, nil // the checkpoint keeps the values
 	q.landed()
 	return true
 }

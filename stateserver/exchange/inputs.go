@@ -35,6 +35,11 @@ func (q *queue) give() *holdfastv1.Input {
 	if q.edges[edge].Partitioning == holdfastv1.Partitioning_PARTITIONING_HASH {
 		q.keys.look(m.Batch)
 	}
+	for _, b := range batches {
+		if b != m.Batch { // it was copied
+			q.loans.end(b)
+		}
+	}
 	clear(batches)
 	q.inputBatches = batches
 	return m

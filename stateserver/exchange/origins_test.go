@@ -72,7 +72,7 @@ func TestOrigins_StayWithTheirRecords(t *testing.T) {
 		for range 1 + random.IntN(4) {
 			b := originated(random, 1+random.IntN(60), []int{0, 1, 2, 40}[random.IntN(4)])
 			all = append(all, wantOrigins(t, b)...)
-			split, e := o.split(b)
+			split, e := o.split(b, false)
 			if e != nil {
 				t.Fatal(e)
 			}
@@ -125,7 +125,7 @@ func TestOrigins_ThatDoNotFitTogetherAreRefused(t *testing.T) {
 	} {
 		b := originated(rand.New(rand.NewPCG(1, 2)), 9, 2)
 		change(b)
-		if _, e := newOutgoing(hashTo(2), 0).split(b); e == nil {
+		if _, e := newOutgoing(hashTo(2), 0).split(b, false); e == nil {
 			t.Errorf("%s: %v is taken", name, b)
 		}
 	}

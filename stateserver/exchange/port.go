@@ -38,7 +38,13 @@ func (p *Port) Begin() {
 
 // Emit sends the client's output along an edge. An error ends the attempt.
 func (p *Port) Emit(outputSeq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdfastv1.Error {
-	return p.out.emit(outputSeq, edge, b)
+	return p.out.emit(outputSeq, edge, b, nil)
+}
+
+// EmitLent is like Emit, but may keep the values of b without copying them. It may pass the values to giveBack once nothing reads them
+// any more, and until then they must not change. giveBack must not block. If giveBack is nil, EmitLent is the same as Emit.
+func (p *Port) EmitLent(outputSeq uint64, edge uint32, b *holdfastv1.OutputBatch, giveBack func(values []byte)) *holdfastv1.Error {
+	return p.out.emit(outputSeq, edge, b, giveBack)
 }
 
 // Passed handles BarrierPassed. The arguments name the first input record after the cut; for a source both are 0.

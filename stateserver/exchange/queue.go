@@ -93,6 +93,7 @@ type queue struct {
 	count        Counters
 	inputBatches []*holdfastv1.OutputBatch
 	passedOver   []entry
+	loans        loans
 	edges        map[uint32]*coordinator.EdgeView
 	restored     inlet      // the pseudo-sender of restored in-flight records
 	time         *queueTime // nil if the job does not use event time
@@ -199,6 +200,8 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 		q.check()
 	case f.kind == records && q.flight != nil && !q.isThere(in):
 		q.flight.add(q.edges[f.edge], f.batch)
+	case f.giveBack != nil:
+		q.loans.add(f)
 	}
 	q.landed()
 	if in.holding {
@@ -360,6 +363,7 @@ func (q *queue) reached() {
 			q.handBytes -= g.cost
 			q.left += g.cost
 			q.follow(g)
+			q.loans.end(g.batch)
 		}
 		q.hand.pop()
 	}
@@ -495,6 +499,7 @@ func (q *queue) close() {
 	q.closed = true
 	q.memory.Close()
 	q.dropFlight()
+	q.loans = nil
 	q.line, q.open, q.hand, q.due = fifo[entry]{}, 0, fifo[given]{}, nil
 	for _, in := range q.inlets {
 		in.held = fifo[*frame]{}

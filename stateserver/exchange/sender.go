@@ -87,12 +87,12 @@ func newSender(x *Exchange, p *Port, a *Assignment) *sender {
 }
 
 // emit sends a batch to the targets of an edge.
-func (s *sender) emit(seq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdfastv1.Error {
+func (s *sender) emit(seq uint64, edge uint32, b *holdfastv1.OutputBatch, giveBack func([]byte)) *holdfastv1.Error {
 	o := s.edges[edge]
 	if o == nil {
 		return failure.Violation("14.3", fmt.Sprintf("SinkOutput output_seq %d: unknown edge id %d; Assign.outputs has %d", seq, edge, len(s.edges)))
 	}
-	parts, e := o.split(b)
+	parts, e := o.split(b, giveBack != nil)
 	if e != nil {
 		return e
 	}
@@ -110,6 +110,13 @@ func (s *sender) emit(seq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdf
 		for _, piece := range pieces {
 			frames, to = append(frames, &frame{edge: edge, batch: piece, cost: costOf(piece), message: m}), append(to, o.channels[i])
 		}
+	}
+	switch {
+	case giveBack == nil:
+	case o.copied:
+		giveBack(b.Values)
+	case len(frames) == 1:
+		frames[0].giveBack = giveBack
 	}
 	m.left = len(frames)
 	s.mu.Lock()

@@ -29,6 +29,8 @@ type outgoing struct {
 	// `targets` and `parts` are reused for each batch.
 	targets []uint16
 	parts   []part
+	// `copied` is set if the parts of the last batch have columns of their own.
+	copied bool
 }
 
 // part is one target's share of a batch.
@@ -53,9 +55,10 @@ func newOutgoing(e coordinator.EdgeView, index uint32) *outgoing {
 }
 
 // split distributes the records of a batch to their targets, in order. The result is indexed by target, has nil for targets that
-// get nothing, and is valid until the next call. The result shares no memory with the values of b.
-func (o *outgoing) split(b *holdfastv1.OutputBatch) ([]part, *holdfastv1.Error) {
+// get nothing, and is valid until the next call. The result shares no memory with the values of b, unless `lent` is set.
+func (o *outgoing) split(b *holdfastv1.OutputBatch, lent bool) ([]part, *holdfastv1.Error) {
 	clear(o.parts)
+	o.copied = false
 	if e := o.check(b); e != nil {
 		return nil, e
 	}
@@ -63,26 +66,34 @@ func (o *outgoing) split(b *holdfastv1.OutputBatch) ([]part, *holdfastv1.Error) 
 	case len(b.KeyLengths) == 0:
 		return o.parts, nil
 	case o.Partitioning == holdfastv1.Partitioning_PARTITIONING_BROADCAST && len(b.Partitions) == 0:
-		whole := wholeOf(b)
+		whole := wholeOf(b, lent)
 		for i := range o.parts {
 			o.parts[i].batch = whole
 		}
+		return o.parts, nil
+	case o.Partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD && len(b.Partitions) == 0 && o.index < len(o.parts):
+		o.parts[o.index].batch = wholeOf(b, lent)
 		return o.parts, nil
 	}
 	if e := o.choose(b); e != nil {
 		return nil, e
 	}
 	if first := o.targets[0]; !slices.ContainsFunc(o.targets, func(to uint16) bool { return to != first }) && first != toAll {
-		o.parts[first].batch = wholeOf(b)
+		o.parts[first].batch = wholeOf(b, lent)
 		return o.parts, nil
 	}
 	o.copy(b)
+	o.copied = true
 	return o.parts, nil
 }
 
 // wholeOf returns the batch for a target that gets all records.
-func wholeOf(b *holdfastv1.OutputBatch) *holdfastv1.OutputBatch {
-	return &holdfastv1.OutputBatch{KeyLengths: b.KeyLengths, Keys: b.Keys, ValueLengths: b.ValueLengths, Values: slices.Clone(b.Values), TimestampsMs: b.TimestampsMs,
+func wholeOf(b *holdfastv1.OutputBatch, lent bool) *holdfastv1.OutputBatch {
+	values := b.Values
+	if !lent {
+		values = slices.Clone(values)
+	}
+	return &holdfastv1.OutputBatch{KeyLengths: b.KeyLengths, Keys: b.Keys, ValueLengths: b.ValueLengths, Values: values, TimestampsMs: b.TimestampsMs,
 		Origins: b.Origins, RecordOrigins: b.RecordOrigins, RecordOffsets: b.RecordOffsets}
 }
 

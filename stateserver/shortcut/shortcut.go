@@ -48,6 +48,8 @@ type queues struct{ up, down queue }
 type queue struct {
 	parcels chan parcel
 	bytes   atomic.Int64
+	// `spare` holds the *[]byte of values that the receiver has given back.
+	spare sync.Pool
 }
 
 type parcel struct {
@@ -66,11 +68,36 @@ func (q *queue) put(m proto.Message) int {
 		return 0
 	}
 	q.bytes.Add(int64(size))
-	if host, ok := m.(*holdfastv1.HostMessage); !ok || host.GetInput() == nil { // neither end changes an Input
-		m = proto.Clone(m)
-	}
-	q.parcels <- parcel{m, size}
+	q.parcels <- parcel{q.clone(m), size}
 	return size
+}
+
+// `clone` returns a message that the sender will not change.
+func (q *queue) clone(m proto.Message) proto.Message {
+	if host, ok := m.(*holdfastv1.HostMessage); ok && host.GetInput() != nil { // neither end changes an Input
+		return m
+	}
+	worker, _ := m.(*holdfastv1.OperatorMessage)
+	output := worker.GetSinkOutput()
+	values := output.GetBatch().GetValues()
+	if output.GetEdgeId() == 0 || len(values) < leastBytes {
+		return proto.Clone(m)
+	}
+	output.Batch.Values = nil
+	clone := proto.CloneOf(worker)
+	output.Batch.Values = values
+	var room []byte
+	if spare, _ := q.spare.Get().(*[]byte); spare != nil && len(values) <= cap(*spare) && cap(*spare) <= len(values)*5/4 {
+		room = (*spare)[:0]
+	}
+	clone.GetSinkOutput().Batch.Values = append(room, values...)
+	return clone
+}
+
+func (q *queue) giveBack(values []byte) {
+	if len(values) >= leastBytes {
+		q.spare.Put(&values)
+	}
 }
 
 // `fill` moves the oldest queued message into m if m is empty, and returns the size of that message. Otherwise it returns 0.
@@ -134,7 +161,9 @@ func (s *clientStream) RecvMsg(m any) error {
 func (t *Table) Server(service any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	for _, number := range metadata.ValueFromIncomingContext(stream.Context(), header) {
 		if q, found := t.opening.LoadAndDelete(number); found {
-			return handler(service, serverStream{stream, q.(*queues), t})
+			s := &serverStream{ServerStream: stream, queues: q.(*queues), table: t}
+			s.ctx = context.WithValue(stream.Context(), streamKey{}, s)
+			return handler(service, s)
 		}
 	}
 	return handler(service, stream)
@@ -144,10 +173,28 @@ type serverStream struct {
 	grpc.ServerStream
 	*queues
 	table *Table
+	ctx   context.Context
+	// `took` is set if the last received message has taken the shortcut.
+	took bool
 }
 
+type streamKey struct{}
+
+// Lender returns nil unless the last message that a server's stream has received took the shortcut. Such a message stays valid after the
+// next one is received, and the returned function takes the values of its output back for reuse. ctx is the stream's context, and the
+// caller must be the goroutine that receives.
+func Lender(ctx context.Context) (giveBack func(values []byte)) {
+	if s, _ := ctx.Value(streamKey{}).(*serverStream); s != nil && s.took {
+		return s.up.giveBack
+	}
+	return nil
+}
+
+// Context implements grpc.ServerStream.
+func (s *serverStream) Context() context.Context { return s.ctx }
+
 // SendMsg implements grpc.ServerStream.
-func (s serverStream) SendMsg(m any) error {
+func (s *serverStream) SendMsg(m any) error {
 	if size := s.down.put(m.(proto.Message)); size > 0 {
 		s.table.Sent(m.(proto.Message), size)
 		m = &holdfastv1.HostMessage{}
@@ -156,11 +203,13 @@ func (s serverStream) SendMsg(m any) error {
 }
 
 // RecvMsg implements grpc.ServerStream.
-func (s serverStream) RecvMsg(m any) error {
+func (s *serverStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	if size := s.up.fill(m.(proto.Message)); size > 0 {
+	size := s.up.fill(m.(proto.Message))
+	s.took = size > 0
+	if s.took {
 		s.table.Received(m.(proto.Message), size)
 	}
 	return nil

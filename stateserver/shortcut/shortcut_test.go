@@ -23,8 +23,8 @@ import (
 // echo returns each batch of output as input, once `start` is closed.
 type echo struct {
 	holdfastv1.UnimplementedOperatorServiceServer
-	start          chan struct{}
-	received, sent atomic.Int64
+	start                chan struct{}
+	received, sent, lent atomic.Int64
 }
 
 func (e *echo) Run(stream holdfastv1.OperatorService_RunServer) error {
@@ -35,6 +35,11 @@ func (e *echo) Run(stream holdfastv1.OperatorService_RunServer) error {
 			return err
 		}
 		input := &holdfastv1.Input{Batch: m.GetSinkOutput().GetBatch()}
+		if giveBack := Lender(stream.Context()); giveBack != nil {
+			input.Batch = proto.CloneOf(input.Batch)
+			giveBack(m.GetSinkOutput().GetBatch().GetValues())
+			e.lent.Add(1)
+		}
 		if err := stream.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Input{Input: input}}); err != nil {
 			return err
 		}
@@ -63,7 +68,7 @@ func open(t *testing.T) (*echo, holdfastv1.OperatorService_RunClient) {
 
 func output(values []byte) *holdfastv1.OperatorMessage {
 	batch := &holdfastv1.OutputBatch{Values: values}
-	return &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SinkOutput{SinkOutput: &holdfastv1.SinkOutput{Batch: batch}}}
+	return &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SinkOutput{SinkOutput: &holdfastv1.SinkOutput{EdgeId: 1, Batch: batch}}}
 }
 
 // The sender reuses its buffer, mixes small and large messages, and sends more large ones than the queue holds.
@@ -86,6 +91,9 @@ func TestShortcut_KeepsOrderAndContent(t *testing.T) {
 	if e.received.Load() != queueMessages || e.sent.Load() < queueMessages {
 		t.Errorf("expected a full queue to take the shortcut each way, got %d messages up and %d down", e.received.Load(), e.sent.Load())
 	}
+	if e.lent.Load() != e.received.Load() {
+		t.Errorf("expected exactly the %d messages that took the shortcut to be lent, got %d", e.received.Load(), e.lent.Load())
+	}
 }
 
 func TestInstructions_Shortcut(t *testing.T) {
@@ -100,6 +108,7 @@ func TestInstructions_Shortcut(t *testing.T) {
 			received := &holdfastv1.OperatorMessage{}
 			meter.Begin()
 			sent, got := q.put(m), q.fill(received)
+			q.giveBack(received.GetSinkOutput().GetBatch().GetValues())
 			meter.End()
 			if sent == 0 || got != sent {
 				t.Fatalf("expected the message to take the shortcut, but %d bytes went in and %d came out", sent, got)

@@ -126,7 +126,7 @@ func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 		return false
 	}
 	x.hold.time.wake(f.Batch)
-	if err := e.port.Emit(f.OutputSeq, f.EdgeId, f.Batch); err != nil {
+	if err := e.port.EmitLent(f.OutputSeq, f.EdgeId, f.Batch, x.giveBack); err != nil {
 		x.fail(err)
 		return false
 	}

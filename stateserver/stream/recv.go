@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/shortcut"
 )
 
 // recv reads the stream until the stream ends. recv never waits for the log.
@@ -34,6 +35,7 @@ func (x *session) recv(stream holdfastv1.OperatorService_RunServer) {
 		}
 		if m.GetSinkOutput() != nil {
 			x.awaitOutputRoom()
+			x.giveBack = shortcut.Lender(stream.Context())
 		}
 		x.mu.Lock()
 		x.silent = 0

@@ -68,6 +68,8 @@ type session struct {
 	stopped atomic.Bool
 	// `assignment` describes the assignment of the newest token. Only the `follow` goroutine uses this field.
 	assignment assignment
+	// giveBack is set if the values of the last SinkOutput are lent. Only the `recv` goroutine uses this field.
+	giveBack func(values []byte)
 
 	mu     sync.Mutex
 	silent int // beats that `follow` has counted since the client last sent something
