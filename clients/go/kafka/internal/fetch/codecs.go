@@ -63,6 +63,11 @@ func (u *unpacker) unpack(data []byte, codec kgo.CompressionCodecType) ([]byte, 
 	if u.budget != nil {
 		bound = min(smallBatch, u.most)
 	}
+	if codec == kgo.CodecLz4 {
+		if out, ok := unpackLZ4(u.memory[:min(cap(u.memory), bound)], data); ok {
+			return out, nil
+		}
+	}
 	out, err := u.within(bound).Decompress(data, codec)
 	for errors.Is(err, kgo.ErrMaxDecompress) && bound < u.most {
 		bound, u.awaited = min(2*bound, u.most), true
