@@ -9,10 +9,13 @@ import (
 )
 
 const (
-	// busyGarbage is the minimum number of bytes that a busy node allocates between two garbage collections. By default Go collects
+	// leastGarbage is the minimum number of bytes that a busy node allocates between two garbage collections. By default Go collects
 	// whenever the heap has doubled. On a node that only forwards records, the heap is so small that this happens dozens of times a
 	// second.
-	busyGarbage = 48 << 20
+	leastGarbage = 48 << 20
+	// A collection takes longer the more of the heap has pointers. A busy node therefore allocates garbagePerScanned bytes for each
+	// such byte, up to one part in budgetParts of its memory budget.
+	garbagePerScanned, budgetParts = 8, 16
 	// busyRate is how many bytes a second a node must allocate to count as busy.
 	busyRate = 64 << 20
 	// usualPercent is Go's default for GOGC.
@@ -21,7 +24,7 @@ const (
 
 // paceCollections adjusts GOGC to the load for the life of the process, unless the user has set GOGC. A memory limit takes
 // precedence.
-func paceCollections() {
+func paceCollections(budget int64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
@@ -29,10 +32,11 @@ func paceCollections() {
 	var adjust func(percent int)
 	adjust = func(percent int) {
 		if took := time.Since(since); took >= time.Second {
-			heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+			heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 			metrics.Read(heap)
 			live, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64()
-			if next := gcPercent(live, float64(allocated-before)/took.Seconds()); next != percent {
+			garbage := busyGarbage(heap[2].Value.Uint64(), budget)
+			if next := gcPercent(garbage, live, float64(allocated-before)/took.Seconds()); next != percent {
 				percent = next
 				debug.SetGCPercent(percent)
 			}
@@ -43,11 +47,16 @@ func paceCollections() {
 	adjust(usualPercent)
 }
 
+// busyGarbage returns how many bytes a busy node allocates between two collections, if so many bytes of its heap have pointers.
+func busyGarbage(scanned uint64, budget int64) uint64 {
+	return max(min(garbagePerScanned*scanned, uint64(budget/budgetParts)), leastGarbage)
+}
+
 // gcPercent returns the value of GOGC for a heap with the given live bytes, in a process that allocates the given number of bytes
 // per second.
-func gcPercent(live uint64, rate float64) int {
+func gcPercent(garbage, live uint64, rate float64) int {
 	if rate < busyRate {
 		return usualPercent
 	}
-	return int(min(max(100*busyGarbage/max(live, 1), usualPercent), 4*usualPercent))
+	return int(min(max(100*garbage/max(live, 1), usualPercent), 4*usualPercent))
 }

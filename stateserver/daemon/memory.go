@@ -31,7 +31,7 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	if limit.bytes != math.MaxInt64 && os.Getenv(goMemoryVariable) == "" {
 		debug.SetMemoryLimit(heapWithin(limit.bytes))
 	}
-	paceCollections()
+	paceCollections(cfg.memoryBudget())
 	if !cacheSet {
 		cfg.StateCacheBytes = defaultCache(cfg.StateCacheBytes, cfg.memoryBudget(), debug.SetMemoryLimit(-1))
 	}
