@@ -308,6 +308,9 @@ func (a *attempt) batches() chan *polled {
 	if a.throttled() || a.time.source.paused {
 		return nil
 	}
+	if _, waits := a.time.source.lead.waits(a.processed); waits {
+		return nil
+	}
 	return a.poller.full
 }
 

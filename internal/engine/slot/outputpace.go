@@ -21,6 +21,9 @@ type pace struct {
 	way time.Duration
 }
 
+// `near` reports whether the node is known to be so near that waiting for it costs little.
+func (p *pace) near() bool { return p.way > 0 && p.way < 5*time.Millisecond }
+
 func (p *pace) sent(seq uint64, full bool) {
 	p.sentAt[seq%uint64(len(p.sentAt))] = time.Now()
 	if full {

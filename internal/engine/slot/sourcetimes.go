@@ -43,6 +43,7 @@ type sourceTimes struct {
 	// `ahead` lists the announced times that the source has not reached yet. It is used only if the source reads the output of a
 	// sink of the same job.
 	ahead timesAhead
+	lead  lead
 }
 
 // tableSilence applies to a table source that does not know where it ends. After delivering no records for this long, the table
@@ -155,10 +156,24 @@ func (s *sourceTimes) tell(atOnce bool) {
 		sp.told, sp.sent = true, sp.splitProgress
 		m.Splits = append(m.Splits, t)
 	}
+	if s.interval() == timesApart && s.a.published.pace.near() {
+		s.lead.told(s.slowestSplit(), s.a.processed)
+	}
 	s.toldAt, s.toldRecords = time.Now(), s.a.processed
 	if len(m.GetSplits()) > 0 || s.last || m.TimeAtEndMs != nil || m.SplitsAdded {
 		s.a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
 	}
+}
+
+// slowestSplit returns the least time of the splits that have a backlog.
+func (s *sourceTimes) slowestSplit() int64 {
+	least := int64(math.MaxInt64)
+	for i := range s.splits {
+		if sp := &s.splits[i]; !sp.atEnd {
+			least = min(least, sp.max)
+		}
+	}
+	return least
 }
 
 // `interval` returns the time from the last report to the next one.
@@ -192,6 +207,9 @@ func (s *sourceTimes) loading(knowsEnds bool) bool {
 func (s *sourceTimes) due() (time.Time, bool) {
 	if !s.a.tellsTime() || s.a.read.unresolved {
 		return time.Time{}, false
+	}
+	if until, waits := s.lead.waits(s.a.processed); waits {
+		return until, true
 	}
 	if s.watched || len(s.ahead) > 0 {
 		return s.toldAt.Add(timesEvery), true

@@ -28,6 +28,7 @@ const mostAhead = 4096
 func (a *attempt) watermarkCame(w *holdfastv1.Watermark) {
 	s := &a.time.source
 	a.time.next, a.time.came, s.paused = w, true, w.GetPause()
+	s.lead.answered()
 	if n := len(s.ahead); w.TimeAtEndMs != nil && (n == 0 || w.GetTimeAtEndMs() > s.ahead[n-1].ms) {
 		s.ahead = append(s.ahead[:min(n, mostAhead-1)], timeAhead{ms: w.GetTimeAtEndMs(), said: time.Now()})
 	}
