@@ -205,12 +205,13 @@ func (t *translation) op(out *keyedstate.Section, p *place, k *kept, op byte, op
 	case keyedstate.OpMapPut:
 		return putEntries(out, p, operand, func(row []byte) { k.written = append(k.written, row) })
 	case keyedstate.OpMapDelete:
+		var row []byte
 		for len(operand) > 0 {
 			which, rest, err := statevalue.NextKey(operand)
 			if err != nil {
 				return fmt.Errorf("%w: %w", keyedstate.ErrMalformed, err)
 			}
-			row := p.rowOf(nil, keyedstate.RowEntry, which)
+			row = p.rowOf(row[:0], keyedstate.RowEntry, which)
 			if hasOwnRow(which) {
 				add(out, keyedstate.OpDelete, row, nil)
 			} else {
@@ -309,8 +310,10 @@ func (t *translation) remove(out *keyedstate.Section, p *place, k *kept) error {
 
 func add(out *keyedstate.Section, op byte, key, value []byte) {
 	out.Ops = append(out.Ops, op)
-	out.KeyLengths, out.Keys = append(out.KeyLengths, uint32(len(key))), append(out.Keys, key...)
-	out.ValueLengths, out.Values = append(out.ValueLengths, uint32(len(value))), append(out.Values, value...)
+	out.KeyLengths = append(out.KeyLengths, uint32(len(key)))
+	out.Keys = append(out.Keys, key...)
+	out.ValueLengths = append(out.ValueLengths, uint32(len(value)))
+	out.Values = append(out.Values, value...)
 }
 
 // addStored adds an operation to `out` that sets a stored value and preserves its timestamps.

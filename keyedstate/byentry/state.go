@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -134,6 +135,8 @@ func (s *State) group(p *place) uint32 {
 
 // rowOf appends the key of a row to dst.
 func (p *place) rowOf(dst []byte, kind byte, which []byte) []byte {
+	const fixedBytes = 16 // at least those of the prefix and the kind
+	dst = slices.Grow(dst, fixedBytes+len(p.key)+min(len(which), keyedstate.MaxRowSuffix))
 	dst = append(keyedstate.RowPrefix(dst, []byte(p.key)), kind)
 	if len(which) <= longestWhich {
 		return append(dst, which...)

@@ -30,7 +30,8 @@ func (d *Due) add(t *timer, q *Query) bool {
 		d.NextMs = new(at)
 		return false
 	}
-	d.Lengths, d.Keys = append(d.Lengths, uint32(len(t.key))), append(d.Keys, t.key...)
+	d.Lengths = append(d.Lengths, uint32(len(t.key)))
+	d.Keys = append(d.Keys, t.key...)
 	d.KeyGroups = append(d.KeyGroups, t.group)
 	return true
 }

@@ -285,9 +285,11 @@ func (in *instance) addMore(out *simplev1.Records, rows []row, has rounds.Has) {
 		return m.Right
 	})
 	each(rounds.HasPosition, func(m *rounds.More) {
-		out.Partitions, out.Offsets = append(out.Partitions, m.Partition), append(out.Offsets, m.Offset)
+		out.Partitions = append(out.Partitions, m.Partition)
+		out.Offsets = append(out.Offsets, m.Offset)
 	})
 	each(rounds.HasWindow, func(m *rounds.More) {
-		out.WindowStarts, out.WindowEnds = append(out.WindowStarts, m.Start), append(out.WindowEnds, m.End)
+		out.WindowStarts = append(out.WindowStarts, m.Start)
+		out.WindowEnds = append(out.WindowEnds, m.End)
 	})
 }

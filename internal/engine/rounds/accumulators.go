@@ -357,7 +357,8 @@ func (w *windowAccumulators) beginCall(first int) (end int) {
 		if k := &w.keys[v.key]; v.key >= first && v.key < end && !k.storesValues && !v.dropped {
 			from, _ := k.find(v.from)
 			to, _ := k.find(v.to + 1)
-			b.KeyIndexes, b.KeySpans = append(b.KeyIndexes, uint32(k.offset+from)), append(b.KeySpans, uint32(to-from))
+			b.KeyIndexes = append(b.KeyIndexes, uint32(k.offset+from))
+			b.KeySpans = append(b.KeySpans, uint32(to-from))
 			w.addRow(i)
 		}
 	}
@@ -417,7 +418,9 @@ func (w *windowAccumulators) begin(keyed bool) *Batch {
 }
 
 func (w *windowAccumulators) addRow(i int) {
-	w.batch.Rows, w.batch.Times, w.called = append(w.batch.Rows, Row{Value: w.waiting[i].value}), append(w.batch.Times, 0), append(w.called, i)
+	w.batch.Rows = append(w.batch.Rows, Row{Value: w.waiting[i].value})
+	w.batch.Times = append(w.batch.Times, 0)
+	w.called = append(w.called, i)
 }
 
 // `call` sends the prepared batch to the program, unless the batch has no rows.

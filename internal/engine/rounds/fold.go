@@ -208,7 +208,8 @@ func (f *remoteFold) addRow(d fold) int {
 }
 
 func (f *remoteFold) put(list, acc []byte) {
-	f.batch.Rows, f.batch.Times = append(f.batch.Rows, Row{Value: list}), append(f.batch.Times, 0)
+	f.batch.Rows = append(f.batch.Rows, Row{Value: list})
+	f.batch.Times = append(f.batch.Times, 0)
 	f.more = append(f.more, More{Has: HasRight, Right: acc})
 }
 

@@ -84,7 +84,9 @@ func (a *timestampCalls) assign(run *slot.Run) error {
 			r, at := a.read(run, i), run.Origin(i)
 			positions[i] = More{Has: HasPosition, Topic: []byte(at.Split.GetTopic()), Partition: int32(at.Split.GetPartition()), Offset: at.Offset}
 			r.Value, r.More = bytes.Clone(r.Value), &positions[i] // the reader may reuse its buffer
-			b.Rows, b.Times, size = append(b.Rows, r), append(b.Times, run.SourceTimestamp(i)), size+rowBytes(&r)
+			b.Rows = append(b.Rows, r)
+			b.Times = append(b.Times, run.SourceTimestamp(i))
+			size = size + rowBytes(&r)
 		}
 		if err := a.instance.Process(b, a); err != nil {
 			return err

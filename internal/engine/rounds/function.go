@@ -73,7 +73,9 @@ func (in *input) add(r Row, cause int, time int64, label *slot.Label) {
 	if label != nil {
 		in.labels = in.labels.with(len(in.rows), label)
 	}
-	in.rows, in.causes, in.times = append(in.rows, r), append(in.causes, cause), append(in.times, time)
+	in.rows = append(in.rows, r)
+	in.causes = append(in.causes, cause)
+	in.times = append(in.times, time)
 }
 
 // `from` returns the rows from index n onwards.
@@ -324,7 +326,8 @@ func (c *remoteFunction) readStates() error {
 			b.Rows, b.Times, b.KeyIndexes = b.Rows[:first], b.Times[:first], b.KeyIndexes[:first]
 			break
 		}
-		b.Keys.Data, b.Keys.Lengths = c.keys.keys[:c.keys.ends[i]], append(b.Keys.Lengths, int32(len(c.keys.key(i))))
+		b.Keys.Data = c.keys.keys[:c.keys.ends[i]]
+		b.Keys.Lengths = append(b.Keys.Lengths, int32(len(c.keys.key(i))))
 		c.keys.warm(i)
 		c.keys.use(i)
 		for j := range c.states {
@@ -362,7 +365,8 @@ func (c *remoteFunction) findKeys() error {
 			}
 		}
 		if c.places[at] == 0 {
-			l.keys, c.firsts = append(l.keys, key...), append(c.firsts, row)
+			l.keys = append(l.keys, key...)
+			c.firsts = append(c.firsts, row)
 			if err := l.add(); err != nil {
 				return c.task.blame(err)
 			}

@@ -8,16 +8,7 @@ import (
 
 // Join adds a join.
 func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j Join, assigner window.Assigner) *chain.Stream[Row] {
-	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, Join: func(l Row, r *Row) (Row, error) {
-		more := &More{Has: HasRight}
-		if r != nil {
-			more.Right = r.Value
-		}
-		if r != nil && r.Value == nil { // null would mean that there is no partner
-			more.Right = []byte{}
-		}
-		return Row{Key: l.Key, Value: l.Value, More: more}, nil
-	}}
+	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, JoinIn: pairOf}
 	fn := &rowJoin{join: j}
 	switch j.Kind {
 	case WindowJoin:
@@ -28,6 +19,52 @@ func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j J
 		fn.table, fn.rowJoiner = true, window.NewTableJoin[string](j.Kind == TableJoinAsOf, tableValue, j.Merge, pair)
 	}
 	return g.Settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
+}
+
+// pairOf returns the row with which the program is called for two joined rows. It is valid until the end of the round.
+func pairOf(op *chain.Operator, l Row, r *Row) Row {
+	more := taskOf(op).pairs.next()
+	more.Has = HasRight
+	switch {
+	case r == nil:
+		more.Right = nil
+	case r.Value == nil: // null would mean that there is no partner
+		more.Right = []byte{}
+	default:
+		more.Right = r.Value
+	}
+	return Row{Key: l.Key, Value: l.Value, More: more}
+}
+
+// pairRoom has the More of each joined pair of a round, and reuses them in the next round. Only Has and Right are ever set.
+type pairRoom struct {
+	all  []*More
+	used int
+}
+
+// keptPairs is the most pairs that a task keeps room for.
+const keptPairs = 4 * queueRows
+
+func (p *pairRoom) next() *More {
+	if p.used == keptPairs {
+		return new(More)
+	}
+	if p.used == len(p.all) {
+		block := make([]More, 64)
+		for i := range block {
+			p.all = append(p.all, &block[i])
+		}
+	}
+	p.used++
+	return p.all[p.used-1]
+}
+
+// `reset` frees all pairs. No queue may have rows.
+func (p *pairRoom) reset() {
+	for _, more := range p.all[:p.used] {
+		more.Right = nil
+	}
+	p.used = 0
 }
 
 // tableValue returns the value of a table's row, or nil if the row is a deletion.

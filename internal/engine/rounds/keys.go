@@ -33,7 +33,8 @@ func (l *keyList) reset() {
 
 // `add` registers the key of the current value, which the caller has appended to the field `keys`.
 func (l *keyList) add() error {
-	l.ends, l.causes = append(l.ends, len(l.keys)), append(l.causes, l.task.Record)
+	l.ends = append(l.ends, len(l.keys))
+	l.causes = append(l.causes, l.task.Record)
 	if l.op.Runtime.CoPartitioned() {
 		l.groups = append(l.groups, l.task.Partition())
 	}

@@ -46,7 +46,9 @@ func (q *queue) add(v Row) error {
 	if label := t.OutputAt.Label; label != nil {
 		q.labels = q.labels.with(len(q.values), label)
 	}
-	q.values, q.causes, q.times = append(q.values, v), append(q.causes, t.Record), append(q.times, t.Timestamp())
+	q.values = append(q.values, v)
+	q.causes = append(q.causes, t.Record)
+	q.times = append(q.times, t.Timestamp())
 	q.bytes += bytes
 	return nil
 }

@@ -149,7 +149,8 @@ func (c *Column) Add(cell []byte) {
 
 // AddBytes adds a row that is not null.
 func (c *Column) AddBytes(cell []byte) {
-	c.Data, c.Lengths = append(c.Data, cell...), append(c.Lengths, int32(len(cell)))
+	c.Data = append(c.Data, cell...)
+	c.Lengths = append(c.Lengths, int32(len(cell)))
 }
 
 // keptBytes is the largest buffer that a column keeps for reuse.

@@ -24,27 +24,43 @@ func (v asOfValues) Codec(name string) any {
 type lastVersion struct {
 	stored []byte
 	rows   []Row
+	// `block` and `room` are what is left of the memory that new versions share.
+	block []byte
+	room  []Row
 }
 
 func (v *lastVersion) decode(stored []byte) ([]Row, error) {
 	if v.rows != nil && bytes.Equal(stored, v.stored) {
 		return v.rows, nil
 	}
-	rows, err := decodeVersion(stored)
+	rows, err := v.parse(stored)
 	if err == nil && len(stored) <= blockBytes {
-		v.stored, v.rows = append(v.stored[:0], stored...), rows
+		v.stored = append(v.stored[:0], stored...)
+		v.rows = rows
 	}
 	return rows, err
 }
 
-// decodeVersion decodes a version of a row. The join does that for each value, so the usual form takes no parser.
-func decodeVersion(stored []byte) ([]Row, error) {
+// `parse` decodes a version of a row. The join does that for each value, so the usual form takes no parser.
+func (v *lastVersion) parse(stored []byte) ([]Row, error) {
 	text, begins := bytes.CutPrefix(stored, []byte(`[{"Key":null,"Value":"`))
 	text, ends := bytes.CutSuffix(text, []byte(`"}]`))
-	if begins && ends {
-		if value, err := base64.StdEncoding.AppendDecode([]byte{}, text); err == nil {
-			return []Row{{Value: value}}, nil
-		}
+	if !begins || !ends || len(text) > blockBytes {
+		return jsoncodec.Decode[[]Row](stored)
 	}
-	return jsoncodec.Decode[[]Row](stored)
+	if v.block == nil || len(text) > len(v.block) {
+		v.block = make([]byte, blockBytes)
+	}
+	n, err := base64.StdEncoding.Decode(v.block, text)
+	if err != nil {
+		return jsoncodec.Decode[[]Row](stored)
+	}
+	if len(v.room) == 0 {
+		v.room = make([]Row, 64)
+	}
+	rows := v.room[:1:1]
+	rows[0].Value = v.block[:n:n]
+	v.room = v.room[1:]
+	v.block = v.block[n:]
+	return rows, nil
 }

@@ -40,6 +40,7 @@ type task struct {
 	windows map[*chain.Node]*chain.Timing
 	// `batched` holds the contents of each window whose accumulators the program computes.
 	batched map[*chain.Operator]batchedContents
+	pairs   pairRoom
 	// `rounds` counts the rounds, including those that were undone.
 	rounds uint64
 	// `bytes` is the approximate size of the round's output.
@@ -266,6 +267,7 @@ func (t *task) work(from, to int, begin func(from, to int) (int, error)) (int, e
 	if ended := t.EndRound(err != nil); ended != nil {
 		err = t.breaks(ended)
 	}
+	t.pairs.reset()
 	return next, cmp.Or(t.broken, err)
 }
 

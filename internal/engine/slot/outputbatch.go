@@ -78,8 +78,10 @@ func (b *outputBatch) addRow(key, value []byte, timestampMillis int64, topic uin
 		b.bytes = batchOverhead
 	}
 	b.bytes += size
-	c.KeyLengths, c.Keys = append(c.KeyLengths, cell(key)), append(c.Keys, key...)
-	c.ValueLengths, c.Values = append(c.ValueLengths, cell(value)), append(c.Values, value...)
+	c.KeyLengths = append(c.KeyLengths, cell(key))
+	c.Keys = append(c.Keys, key...)
+	c.ValueLengths = append(c.ValueLengths, cell(value))
+	c.Values = append(c.Values, value...)
 	c.TimestampsMs = append(c.TimestampsMs, timestampMillis)
 	c.Topics = sparse(c.Topics, n, topic, 0)
 	c.Partitions = sparse(c.Partitions, n, partition, byKey)

@@ -69,10 +69,11 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 }
 
 // `hold` keeps a value in memory until the watermark reaches it, and reports whether it could.
-func (j *tableJoinAsOf[K, L, ROW, R, OUT]) hold(at int64, v *L) (bool, error) {
-	if j.held == nil || at <= j.time.CurrentWatermark() {
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) hold(at int64, v *L, out *chain.Collector[OUT]) (bool, error) {
+	if j.held == nil || at <= max(j.time.CurrentWatermark(), j.time.DataTime()) || j.op.Task.Label().IsRevision() {
 		return false, nil
 	}
+	j.out = out
 	if _, err := j.waiting.values.Whole(); err != nil { // a spill cannot fetch it
 		return false, err
 	}
@@ -110,6 +111,9 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) admit(at int64) (provisional.Admissio
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) error {
 	at, reached := j.time.Timestamp(), j.time.CurrentWatermark()
+	if held, err := j.hold(at, &v, out); held || err != nil {
+		return err
+	}
 	a, err := j.admit(at)
 	if err != nil || a.Outdated {
 		return err
@@ -117,10 +121,6 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 	if a.Late || at <= j.time.DataTime() {
 		chain.Late(j.op, "", LeftState, v) // the row for that time may already be discarded
 		return nil
-	}
-	j.out = out
-	if held, err := j.hold(at, &v); held || err != nil {
-		return err
 	}
 	n, before, err := j.waiting.appendAfter(at, 0, v)
 	if err == nil && a.Provisional {

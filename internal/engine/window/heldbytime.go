@@ -4,6 +4,7 @@ import (
 	"container/heap"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
 // heldByTime holds values until the watermark reaches them, and releases them in the order of their timestamps. Values mostly arrive in
@@ -13,6 +14,8 @@ type heldByTime[V any] struct {
 	runs runHeap
 	// `emit` processes a value that is due. It returns false if the value has to go through state instead.
 	emit func(at int64, v V) (bool, error)
+	// `warmed` keeps the compiler from removing the reads in `warm`.
+	warmed uint32
 }
 
 // released replaces the timestamp of a value that has been released. No held value has this timestamp, because each is after the watermark.
@@ -72,6 +75,7 @@ func (h *heldByTime[V]) Release(through int64) (last int64, _ error) {
 		for more := true; more; more = len(h.runs) > 0 && h.runs[0].at <= through && h.op.Runtime.MayGoOn() {
 			last = h.runs[0].at
 			value := h.value(h.runs[0].number)
+			h.warm(h.runs[0].number)
 			h.useKeyOf(h.runs[0].number)
 			if emitted, err = h.emit(last, value.v); !emitted || err != nil {
 				return err
@@ -85,6 +89,18 @@ func (h *heldByTime[V]) Release(through int64) (last int64, _ error) {
 	}
 	h.discard(max(last, released+1) - 1)
 	return last, err
+}
+
+// warmValues is the number of values whose rows are brought into the processor's cache together. rowsState is the index of the table's
+// state in an as-of join.
+const warmValues, rowsState = 64, 1
+
+// `warm` prepares the release of a value and of those that have arrived after it, which mostly are in the same run.
+func (h *heldByTime[V]) warm(number uint64) {
+	i, width := int(number-h.first), len(h.op.Tables)
+	if i%warmValues == 0 {
+		h.warmed += workingcopy.WarmLastCells(h.chunks[i/chunkValues].entries[i%chunkValues*width+rowsState:], width)
+	}
 }
 
 // `advance` removes the earliest value from its run.

@@ -14,11 +14,17 @@ import (
 type Pairing[L, R, OUT any] struct {
 	// Join must not keep the pointer.
 	Join func(left L, right *R) (OUT, error)
+	// JoinIn replaces Join if it is set. It also gets the operator.
+	JoinIn func(op *chain.Operator, left L, right *R) OUT
 	// LeftOuter is set if Join is also called for a left value without a match.
 	LeftOuter bool
 }
 
-func (f *Pairing[L, R, OUT]) put(left L, right *R, out *chain.Collector[OUT]) error {
+func (f *Pairing[L, R, OUT]) put(op *chain.Operator, left L, right *R, out *chain.Collector[OUT]) error {
+	if f.JoinIn != nil {
+		out.Collect(f.JoinIn(op, left, right))
+		return nil
+	}
 	v, err := f.Join(left, right)
 	if err == nil {
 		out.Collect(v)
@@ -34,11 +40,11 @@ func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at chain
 	op.Time.PutOutAt(at)
 	if !op.HasUnits() {
 		out.Begin()
-		return out.Take(f.put(left, right, out))
+		return out.Take(f.put(op, left, right, out))
 	}
 	_, err := op.RunUnit(func() error {
 		out.Begin()
-		return out.Take(f.put(left, right, out))
+		return out.Take(f.put(op, left, right, out))
 	}, func() (string, string, chain.Letter) {
 		l := chain.Letter{"left": op.InLetter(LeftState, left), "right": op.InLetter(RightState, right)}
 		if window != nil {

@@ -64,7 +64,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 	if err != nil || row == nil && !j.join.LeftOuter {
 		return err
 	}
-	return j.join.put(v, row, out) // the record has only this pair, so it fails as a record
+	return j.join.put(j.op, v, row, out) // the record has only this pair, so it fails as a record
 }
 
 // Flags in the second byte of a provisional value that waits.

@@ -139,6 +139,13 @@ func seek[K anyKey](m *cells, key K) (at Cursor, found bool) {
 	}
 	prefix := prefixOf(key)
 	low, high := 0, len(m.chunks)
+	if high > 2 { // a map that is ordered by time grows at its end and shrinks at its start
+		if last := m.chunks[high-1]; isBefore(&last[0], prefix, key) {
+			low = high - 1
+		} else if !isBefore(&m.chunks[0][0], prefix, key) {
+			return Cursor{of: m}, m.chunks[0][0].prefix == prefix && string(m.chunks[0][0].key()) == string(key)
+		}
+	}
 	for low < high {
 		middle := int(uint(low+high) >> 1)
 		if chunk := m.chunks[middle]; isBefore(&chunk[len(chunk)-1], prefix, key) {

@@ -29,11 +29,10 @@ func (t *Table) SetRules(r Rules) {
 // A `detail` holds the extra data of an entry in a table with rules. Changes to such an entry are operations instead of values, so
 // a change can be made before the value is known.
 type detail struct {
+	// The fields that every read of a map needs come first, so that they share a cache line.
+
 	// `known` is set if the entry holds the host's value with all local changes applied.
 	known bool
-	value []byte
-	// `pending` holds the changes of the entry's generation that are not in a frame yet.
-	pending change
 	// `divided` is set if the host stores the value in parts.
 	divided bool
 	// `large` is set if a map has ever been so large that the host may have divided the map. Replacing such a map costs the host a
@@ -44,11 +43,14 @@ type detail struct {
 	// `cells` holds the content of a known map, or the cached entries of a divided map. `size` is the size of the encoded cells.
 	cells *cells
 	size  int
+	tag   uint64
+	value []byte
+	// `pending` holds the changes of the entry's generation that are not in a frame yet.
+	pending change
 	// `cost` is the contribution of `pending` to Store.unflushed.
 	cost int
 	// `counted` is the entry's contribution to Store.bytes, apart from its key and overhead.
 	counted int
-	tag     uint64
 }
 
 // detailOverhead is the memory that a detail uses in addition to its data.

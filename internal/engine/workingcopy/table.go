@@ -85,6 +85,10 @@ func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []E
 		}
 	}
 	t.touched = touched + touch(lines)
+	if t.rules != nil {
+		var room [warmKeys]*detail
+		t.touched += touchDetails(t.appendDetails(room[:0], lines))
+	}
 	for i, end := range ends {
 		key := keys[begin:end]
 		begin = end
@@ -96,53 +100,6 @@ func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []E
 		// another key.
 		found[i*stride] = t.entry(group, hashes[i], key)
 	}
-}
-
-// `touch` reads the given lines, some of which may be nil. Returning the sum keeps the compiler from removing the reads.
-func touch(lines []*line) (sum uint32) {
-	for _, l := range lines {
-		if l != nil {
-			sum += l.gen
-		}
-	}
-	return sum
-}
-
-// Warm brings entries that were found a while ago back into the processor's cache. The result is meaningless, but the caller must
-// keep the result, or the compiler removes the reads.
-func Warm(entries []Entry) (sum uint32) {
-	for _, e := range entries {
-		sum += e.gen
-	}
-	return sum
-}
-
-// WarmValues is like Warm, but for values that are stored outside their entries. Call WarmValues after Warm.
-func WarmValues(entries []Entry) (sum uint32) {
-	var room [warmKeys]*overflow
-	for len(entries) > 0 {
-		some, apart := entries[:min(len(entries), warmKeys)], room[:0]
-		for _, e := range some {
-			if e.overflow != 0 {
-				apart = append(apart, e.table.overflows.at(e.overflow))
-			}
-		}
-		sum += touchValues(apart)
-		entries = entries[len(some):]
-	}
-	return sum
-}
-
-func touchValues(apart []*overflow) (sum uint32) {
-	for _, o := range apart {
-		sum += uint32(len(o.value))
-	}
-	for _, o := range apart {
-		if n := len(o.value); n > 0 {
-			sum += uint32(o.value[n-1])
-		}
-	}
-	return sum
 }
 
 // touchChanged loads up to warmKeys lines and their values into the processor's cache.
