@@ -138,6 +138,9 @@ func decodePlain(out, in *span, size uint, fields []field) (read, written uint, 
 		switch {
 		case kind == plainString && uint64(n) < uint64(window-scalarRoom-to):
 			at, to = at+uint(n), copyString(out, to, in, at, uint(n))
+		case kind == plainInt && uint64(n) < 10:
+			out[to%window] = '0' + byte(n)
+			to++
 		case kind == plainInt && uint64(n) < 1e8:
 			text, length := rows.IntWord(uint32(n))
 			out.setWord(to, text)
