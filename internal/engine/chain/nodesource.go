@@ -119,9 +119,9 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 			here.Enter()
 			run, i := b.Task.Run, b.Task.Record
 			at := run.Origin(i)
-			r := source.Record{
-				Topic: at.Split.GetTopic(), Partition: at.Split.GetPartition(), Offset: at.Offset, TimestampMillis: run.SourceTimestamp(i), Key: run.Key(i), Value: value,
-			}
+			var r source.Record // a literal would be built and then copied
+			r.Topic, r.Partition, r.Offset = at.Split.GetTopic(), at.Split.GetPartition(), at.Offset
+			r.TimestampMillis, r.Key, r.Value = run.SourceTimestamp(i), run.Key(i), value
 			if err := remote.unpack(&r); err != nil {
 				return err
 			}
