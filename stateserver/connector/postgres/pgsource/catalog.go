@@ -22,8 +22,6 @@ type table struct {
 	// Key names the columns that tell the rows apart. See chooseKey. Deferrable is set if they are those of a deferrable primary key.
 	Key                                   []string
 	Deferrable, Inherited, Policed, Owned bool
-	// Displaced is set if the table has a primary key that is not its Key.
-	Displaced bool
 	// Parts holds the table itself, and then its partitions at all levels.
 	Parts []part
 	// Types holds the labels of the enums and the composite types that the columns have, at any depth.
@@ -119,18 +117,18 @@ func (c *config) describe(ctx context.Context, db *session, name string) (*table
 	case err != nil:
 		return nil, err
 	}
-	c.chooseKey(&t)
+	t.chooseKey()
 	if err := c.checkTable(&t); err != nil {
 		return nil, err
 	}
 	return &t, c.checkColumns(&t)
 }
 
-// chooseKey replaces the primary key with the index of the replica identity, if the table has no primary key or its changes lack it.
-func (c *config) chooseKey(t *table) {
-	own := t.Parts[0]
-	if len(own.Indexed) > 0 && (len(t.Key) == 0 || !c.bounded() && !own.logs(t.Key)) {
-		t.Key, t.Deferrable, t.Displaced = own.Indexed, false, len(t.Key) > 0
+// chooseKey takes the index of the replica identity as the key of a table without a primary key. It never replaces a primary key, because a
+// copy with that key would keep rows whose primary key has changed.
+func (t *table) chooseKey() {
+	if len(t.Key) == 0 {
+		t.Key = t.Parts[0].Indexed
 	}
 }
 

@@ -52,7 +52,6 @@ func TestGaps_OfTables(t *testing.T) {
 		{gapType, "CREATE TYPE @_e AS ENUM ('a'); CREATE TYPE @_c AS (e @_e); " + plain + "; ALTER TABLE @ ADD c @_c", "ALTER TYPE @_e RENAME VALUE 'a' TO 'b'"},
 		{gapType, "CREATE TYPE @_c AS (a int); " + plain + "; ALTER TABLE @ ADD c @_c", "ALTER TYPE @_c ADD ATTRIBUTE b int"},
 		{gapType, "CREATE TYPE @_c AS (a int, b int); " + plain + "; ALTER TABLE @ ADD c @_c[]", "ALTER TYPE @_c DROP ATTRIBUTE b"},
-		{gapKey, plain, "CREATE UNIQUE INDEX @_n ON @ (n); ALTER TABLE @ REPLICA IDENTITY USING INDEX @_n"},
 		{gapKey, plain, "ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (n, id)"},
 		{gapKey, plain, "BEGIN; CREATE UNIQUE INDEX @_n ON @ (n); ALTER TABLE @ REPLICA IDENTITY USING INDEX @_n; UPDATE @ SET id = 7 WHERE id = 1; ALTER TABLE @ REPLICA IDENTITY DEFAULT; COMMIT"},
 		{gapPartitionAttached, parted, "CREATE TABLE @_b (LIKE @); INSERT INTO @_b VALUES (11, 0); " + attach},

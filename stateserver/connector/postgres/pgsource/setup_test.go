@@ -33,6 +33,7 @@ func TestSetUp_Refusals(t *testing.T) {
 		{"CREATE TABLE @ (n int)", "", "ALTER TABLE public.@ ADD COLUMN row_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY;"},
 		{table + "; ALTER TABLE @ REPLICA IDENTITY NOTHING", "", "ALTER TABLE public.@ REPLICA IDENTITY DEFAULT;"},
 		{table + " PARTITION BY LIST (id); CREATE TABLE @_a PARTITION OF @ DEFAULT; ALTER TABLE @_a REPLICA IDENTITY NOTHING", "", "ALTER TABLE public.@_a REPLICA IDENTITY DEFAULT;"},
+		{table + "; ALTER TABLE @ ADD n int NOT NULL; CREATE UNIQUE INDEX @_n ON @ (n); ALTER TABLE @ REPLICA IDENTITY USING INDEX @_n", "", "ALTER TABLE public.@ REPLICA IDENTITY FULL;"},
 		{"CREATE UNLOGGED TABLE @ (id int PRIMARY KEY)", "", "ALTER TABLE public.@ SET LOGGED;"},
 		{foreign + "CREATE PUBLICATION # FOR TABLE @", "", `GRANT SELECT ON public.@ TO "app";`},
 		{foreign + "GRANT SELECT ON @ TO app", "", `CREATE PUBLICATION "#" FOR TABLE public.@ WITH (publish = 'insert, update, delete, truncate', publish_via_partition_root = true);`},
@@ -101,7 +102,6 @@ func TestSetUp_KeyOfTheReplicaIdentity(t *testing.T) {
 	const plain, identity = "CREATE TABLE @ (id int NOT NULL, n int NOT NULL)", "; ALTER TABLE @ REPLICA IDENTITY USING INDEX @_u"
 	for i, c := range []struct{ create, key string }{
 		{plain + "; CREATE UNIQUE INDEX @_u ON @ (n) INCLUDE (id)" + identity, `{"n":1}`},
-		{plain + "; ALTER TABLE @ ADD PRIMARY KEY (id); CREATE UNIQUE INDEX @_u ON @ (n)" + identity, `{"n":1}`},
 		{plain + "; ALTER TABLE @ ADD PRIMARY KEY (id); CREATE UNIQUE INDEX @_u ON @ (n, id)" + identity, `{"id":1}`},
 		{plain + " PARTITION BY HASH (n); CREATE TABLE @_a PARTITION OF @ FOR VALUES WITH (MODULUS 1, REMAINDER 0); CREATE UNIQUE INDEX @_u ON @ (n)" +
 			identity + "; ALTER TABLE @_a REPLICA IDENTITY FULL", `{"n":1}`},

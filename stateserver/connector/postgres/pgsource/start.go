@@ -324,14 +324,8 @@ func (r *reader) diverge(g *gap) error {
 	return errDiverged
 }
 
-// warn points out settings with which the slot can harm the database (P5), and keys that the user may not expect.
+// warn points out settings with which the slot can harm the database (P5).
 func (r *reader) warn(s server) {
-	for _, t := range r.tables {
-		if t.Displaced && r.Emit != emitInserts {
-			r.noticeOnce("key-"+t.Name, fmt.Sprintf("the changes of %s have the key (%s) of its replica identity, and a copy needs that key too; "+
-				"for the primary key, run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", t.Name, t.keyList()))
-		}
-	}
 	if s.Unlimited {
 		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s keeps the write-ahead log without a limit, and can fill the "+
 			"database's disk; set one, for example with: ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf();", r.slot()))
