@@ -4,10 +4,14 @@
 // the sender puts at most one copy of it into a queue, and sends an empty message in its place. So gRPC still decides the order of
 // the messages, the permissions and the end of the stream. While the queue is full, messages take the usual way and wait for gRPC's
 // flow control.
+//
+// Unlike gRPC, the shortcut may take the values of output for an edge out of the sent message, and leave an empty buffer in their place.
+// A sender must therefore reuse only the buffer that the message has after the call.
 package shortcut
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -72,7 +76,7 @@ func (q *queue) put(m proto.Message) int {
 	return size
 }
 
-// `clone` returns a message that the sender will not change.
+// `clone` returns a message that the sender will not change. It moves large values for an edge instead of copying them.
 func (q *queue) clone(m proto.Message) proto.Message {
 	if host, ok := m.(*holdfastv1.HostMessage); ok && host.GetInput() != nil { // neither end changes an Input
 		return m
@@ -85,13 +89,21 @@ func (q *queue) clone(m proto.Message) proto.Message {
 	}
 	output.Batch.Values = nil
 	clone := proto.CloneOf(worker)
-	output.Batch.Values = values
-	var room []byte
-	if spare, _ := q.spare.Get().(*[]byte); spare != nil && len(values) <= cap(*spare) && cap(*spare) <= len(values)*5/4 {
-		room = (*spare)[:0]
+	to := clone.GetSinkOutput().Batch
+	if cap(values) > len(values)*3/2 { // the receiver would keep much more memory than it counts
+		to.Values, output.Batch.Values = slices.Clone(values), values
+	} else {
+		to.Values, output.Batch.Values = values, q.replacement(values)
 	}
-	clone.GetSinkOutput().Batch.Values = append(room, values...)
 	return clone
+}
+
+// `replacement` returns an empty buffer that has room for as many values.
+func (q *queue) replacement(values []byte) []byte {
+	if spare, _ := q.spare.Get().(*[]byte); spare != nil && cap(*spare) >= len(values) {
+		return (*spare)[:0]
+	}
+	return make([]byte, 0, cap(values))
 }
 
 func (q *queue) giveBack(values []byte) {

@@ -78,7 +78,9 @@ func TestShortcut_KeepsOrderAndContent(t *testing.T) {
 	buffer := make([]byte, leastBytes)
 	valuesOf := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, max(i%3, 1)*leastBytes/2) }
 	for i := range messages + queueMessages {
-		require.NoError(t, stream.Send(output(append(buffer[:0], valuesOf(i)...))))
+		m := output(append(buffer[:0], valuesOf(i)...))
+		require.NoError(t, stream.Send(m))
+		buffer = m.GetSinkOutput().GetBatch().GetValues()
 	}
 	close(e.start)
 	for i := range messages + queueMessages {
@@ -106,6 +108,8 @@ func TestInstructions_Shortcut(t *testing.T) {
 	instructions.Check(t, records, func(meter *instructions.Meter) {
 		for meter.More() {
 			received := &holdfastv1.OperatorMessage{}
+			batch := m.GetSinkOutput().GetBatch()
+			batch.Values = batch.Values[:records*recordBytes]
 			meter.Begin()
 			sent, got := q.put(m), q.fill(received)
 			q.giveBack(received.GetSinkOutput().GetBatch().GetValues())
@@ -126,5 +130,17 @@ func TestShortcut_LeavesFirstAndOversizedMessagesToGRPC(t *testing.T) {
 	_ = stream.Send(output(make([]byte, link.MaxMessageBytes))) // Recv has the error
 	if _, err := stream.Recv(); status.Code(err) != codes.ResourceExhausted || e.received.Load() != 0 {
 		t.Errorf("expected a refusal and no message by the shortcut, got %v and %d messages", err, e.received.Load())
+	}
+}
+
+func TestShortcut_MovesOnlyValuesThatFillTheirBuffer(t *testing.T) {
+	for room, moves := range map[int]bool{leastBytes: true, 2 * leastBytes: false} {
+		values, q := make([]byte, leastBytes, room), new(queue)
+		sent := output(values)
+		got := q.clone(sent).(*holdfastv1.OperatorMessage).GetSinkOutput().GetBatch().GetValues()
+		left := sent.GetSinkOutput().GetBatch().GetValues()[:1]
+		if len(got) != leastBytes || (&got[0] == &values[0]) != moves || &left[0] == &got[0] {
+			t.Errorf("a buffer of %d bytes: expected moved to be %t, and each end to have a buffer of its own", room, moves)
+		}
 	}
 }

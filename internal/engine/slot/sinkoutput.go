@@ -27,7 +27,8 @@ type SinkOutput struct {
 	batch  outputBatch
 	// `room` is the size in bytes at which the batch is sent.
 	room int
-	// `message` can be reused, because gRPC has already serialized it by the time Send returns.
+	// `message` can be reused, because gRPC has already serialized it by the time Send returns. Within a node, Send may replace the buffer
+	// of its values (stateserver/shortcut).
 	message *holdfastv1.OperatorMessage
 	output  *holdfastv1.SinkOutput
 	// While `holds` is set, the field `held` collects the output of a record that may still be undone; see Runtime.Begin.
