@@ -24,6 +24,8 @@ type table struct {
 	Deferrable, Inherited, Policed, Owned bool
 	// Parts holds the table itself, and then its partitions at all levels.
 	Parts []part
+	// Grown is set if the slot has named a partition that Parts lacks.
+	Grown bool
 	// Types holds the labels of the enums and the composite types that the columns have, at any depth.
 	Types []typeMark
 }
@@ -134,7 +136,7 @@ func (t *table) chooseKey() {
 
 // `logs` reports whether updates and deletes come with the former values of the given columns.
 func (p part) logs(columns []string) bool {
-	return p.Identity == "f" || !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(p.Indexed, name) })
+	return p.Identity == identityFull || !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(p.Indexed, name) })
 }
 
 // describeAll describes the source's tables, in the order of their names.
@@ -170,11 +172,6 @@ func (t *table) column(name string) *column {
 		return &t.Columns[i]
 	}
 	return nil
-}
-
-// logsOldRows reports whether updates and deletes come with all former values.
-func (t *table) logsOldRows() bool {
-	return !slices.ContainsFunc(t.Parts, func(p part) bool { return p.Identity != "f" })
 }
 
 // keyList returns the quoted columns of the key.

@@ -66,6 +66,7 @@ func (r *reader) split(ctx context.Context, e *event) (err error) {
 	}
 	if _, known := r.shapes[t.given].Parts[e.partition]; e.partition != 0 && !known && !settled && t.partitioned() {
 		r.setShape(t.given, r.shapes[t.given].withPartition(e.partition))
+		t.Grown = true
 	}
 	if e.kind == pglogrepl.MessageTypeTruncate {
 		if !settled && r.OnTruncate != ignore {
@@ -97,7 +98,7 @@ func (r *reader) split(ctx context.Context, e *event) (err error) {
 
 // appendParts completes a change from its event, and appends it. An update of the primary key becomes a delete and an insert (P7).
 func (c change) appendParts(dst []change) []change {
-	if c.wholeOld && (!c.table.partitioned() || c.table.logsOldRows()) { // a root may promise more than its partition has logged
+	if c.hasFormerRow() {
 		c.before = c.old
 	}
 	switch c.kind {

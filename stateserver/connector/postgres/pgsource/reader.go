@@ -261,6 +261,7 @@ func (r *reader) update(ctx context.Context, t *followed, now *table) error {
 		t.current, t.relation = current, nil
 	}
 	t.table = now
+	r.noticeMixedIdentity(now)
 	if s := shapeOf(now, was.Member); !reflect.DeepEqual(s, was) {
 		r.setShape(t.given, s)
 		return r.checkStateSize()

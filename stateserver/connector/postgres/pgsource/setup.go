@@ -111,7 +111,7 @@ func (c *config) checkTable(t *table) error {
 		}
 		if !p.logs(t.Key) {
 			identity := "DEFAULT"
-			if t.Parts[0].Identity == "i" && len(t.Parts[0].Indexed) > 0 {
+			if t.Parts[0].Identity == identityIndex && len(t.Parts[0].Indexed) > 0 {
 				identity = "FULL"
 			}
 			return needsUser("the replica identity of %s lacks the key (%s); run: ALTER TABLE %[1]s REPLICA IDENTITY %[3]s;", p.Name, t.keyList(), identity)

@@ -324,8 +324,11 @@ func (r *reader) diverge(g *gap) error {
 	return errDiverged
 }
 
-// warn points out settings with which the slot can harm the database (P5).
+// warn points out settings with which the slot can harm the database (P5), and those that the user may not expect.
 func (r *reader) warn(s server) {
+	for _, t := range r.tables {
+		r.noticeMixedIdentity(t.table)
+	}
 	if s.Unlimited {
 		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s keeps the write-ahead log without a limit, and can fill the "+
 			"database's disk; set one, for example with: ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf();", r.slot()))
