@@ -30,7 +30,8 @@ func backfill(env *holdfast.StreamExecutionEnvironment, uid string, records, ste
 	return holdfast.AssignTimestampsAndWatermarks(values, times.WithTimestampAssigner(func(v backfilled, _ int64) int64 { return v.At }))
 }
 
-// BenchmarkGoJoins_ThreeKeys shows that the time for a record does not depend on how much its key holds. Run it with -benchtime=1x.
+// BenchmarkGoJoins_ThreeKeys shows that the time for a record does not depend on how much its key holds. Both sizes are far above what
+// a join holds in memory. Run it with -benchtime=1x; it takes ten minutes.
 func BenchmarkGoJoins_ThreeKeys(b *testing.B) {
 	type (
 		stream = *holdfast.DataStream[backfilled]
@@ -55,13 +56,13 @@ func BenchmarkGoJoins_ThreeKeys(b *testing.B) {
 		"table": func(l, r stream) pairs { return holdfast.TableJoin(byKey(l), rows(r), "join", withRow) },
 		"as-of": func(l, r stream) pairs { return holdfast.TableJoinAsOf(byKey(l), rows(r), "join", withRow) },
 	} {
-		for _, records := range []int64{200_000, 2_000_000} {
+		for _, records := range []int64{2_000_000, 20_000_000} {
 			b.Run(fmt.Sprint(name, "/", records), func(b *testing.B) {
 				c := harness.InProcess(b, harness.Options{})
 				log := slog.New(slog.NewTextHandler(b.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 				for b.Loop() {
 					env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(c.Addresses()...), holdfast.WithLogger(log))
-					env.EnableCheckpointing(100 * time.Millisecond) // so that the smaller input goes through state too
+					env.EnableCheckpointing(time.Second)
 					env.SetStateBackend(holdfast.NamedStateBackend{Name: *joinsBackend})
 					env.SetCheckpointStorage(c.CheckpointDir("join"))
 					env.SetRestartStrategy(holdfast.NoRestart()) // a restart would count results again
