@@ -1,6 +1,7 @@
 import { inspect } from "node:util"
 import type { Codec } from "./columns.js"
 import { hidesContent, warnOnce } from "./copies.js"
+import { readInstant, writeInstant } from "./instants.js"
 import { keepsPlainValues } from "./references.js"
 
 export function refuse(value: unknown, expected: string): never {
@@ -127,7 +128,7 @@ const FORMS: Record<string, Form> = {
   $undefined: [(value) => value === undefined, () => null, () => undefined],
   $number: [(value) => typeof value === "number", (value) => inspect(value, { colors: false }), Number],
   $bigint: [(value) => typeof value === "bigint", String, BigInt],
-  $Date: [of(Date), Number, (time) => new Date(time)],
+  $Date: [of(Date), writeInstant, readInstant],
   $Map: [of(Map), (map: Map<unknown, unknown>) => [...map], (entries) => new Map(entries)],
   $Set: [of(Set), (set: Set<unknown>) => [...set], (elements) => new Set(elements)],
   $Buffer: [of(Buffer), base64, (text: string) => Buffer.from(text, "base64")],

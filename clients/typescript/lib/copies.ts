@@ -1,5 +1,6 @@
 // Copies values, so that two functions never share a mutable one.
 import { EventEmitter } from "node:events"
+import { readInstant, writeInstant } from "./instants.js"
 
 const warned = new Set<string>()
 
@@ -81,7 +82,7 @@ function shallow(value: object): object {
   if (prototype === Array.prototype) return "index" in value ? Object.assign([], value) : (value as []).slice() // a match has fields
   if (prototype === Map.prototype) return new Map()
   if (prototype === Set.prototype) return new Set()
-  if (prototype === Date.prototype) return new Date(value as Date)
+  if (prototype === Date.prototype) return readInstant(writeInstant(value as Date))
   if (prototype === URL.prototype) return new URL(value as URL)
   if (Buffer.isBuffer(value)) return Buffer.from(value)
   if (value instanceof ArrayBuffer || (ArrayBuffer.isView(value) && "slice" in value)) return (value as Uint8Array).slice(0)

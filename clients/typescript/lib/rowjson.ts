@@ -1,6 +1,7 @@
 // Rows as JSON text, with all digits of their numbers (docs/formats.md).
 import { inField, mapValues, refuse } from "./codecs.js"
 import { hidesContent } from "./copies.js"
+import { exactInstant } from "./instants.js"
 
 /** The prefix of a string that holds the digits of a number. It is an unpaired surrogate, which no valid text contains. */
 const MARK = "\udfff"
@@ -57,6 +58,8 @@ function printBytes(bytes: Buffer, marks: boolean): string {
 
 function printObject(value: object, marks: boolean): string {
   if (value instanceof Date && Number.isNaN(+value)) refuse(value, "a valid Date")
+  const exact = value instanceof Date ? exactInstant(value) : undefined
+  if (exact) return `"${exact}"`
   if (value instanceof Uint8Array) return printBytes(Buffer.from(value), marks)
   if (value instanceof ArrayBuffer) return printBytes(Buffer.from(value), marks)
   if (Array.isArray(value) || value instanceof Set || (ArrayBuffer.isView(value) && Symbol.iterator in value)) {

@@ -1,6 +1,7 @@
 // Row types. Each is a codec, so rows can also be kept in state.
 import { boolean, bytes, float64, inField, int64, integer, mapValues, refuse, SAFE, string } from "./codecs.js"
 import type { Codec } from "./columns.js"
+import { readInstant } from "./instants.js"
 import { literal, parseRow, printRow, untyped } from "./rowjson.js"
 
 /** The type of a codec's values: `type Order = Infer<typeof Order>`. */
@@ -78,7 +79,7 @@ function toBytes(value: unknown): Uint8Array {
 function toDate(value: unknown): Date {
   if (value instanceof Date) return value
   const text = matching(value, INSTANT, "an instant with an offset, such as 2026-03-29T01:30:00Z")
-  const date = new Date(text.replace(" ", "T"))
+  const date = readInstant(text.replace(" ", "T"))
   const dayExists = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10)) // Date accepts February 30
   return dayExists && !Number.isNaN(+date) ? date : mismatch(value, "a time that exists")
 }
@@ -105,8 +106,8 @@ export const sqlType = <C extends Codec<unknown>>(sql: string, of: C) =>
 
 /** An exact number as text, such as `"12.50"`. A Parquet sink needs the number's precision: see {@link sqlType}. */
 export const decimal: FieldType<string> = fieldType("DECIMAL", (value) => matching(value, NUMBER, "a decimal number"))
-/** An instant. A Date truncates the instant to milliseconds; `sqlType("TIMESTAMP_LTZ(6)", string)` keeps the remaining digits. */
-export const timestamp: FieldType<Date> = fieldType("TIMESTAMP_LTZ(3)", toDate)
+/** An instant. The Date shows milliseconds, and is written with its microseconds as long as the program does not change it. */
+export const timestamp: FieldType<Date> = fieldType("TIMESTAMP_LTZ(6)", toDate)
 /** A date and time without a zone, such as `"2026-03-29T01:30:00"`. */
 export const localTimestamp: FieldType<string> = sqlType("TIMESTAMP(6)", string)
 /** A date such as `"2026-03-29"`. */

@@ -26,7 +26,7 @@ export const Golden = hf.row({
   day: nullable(hf.localDate),
   clock: nullable(hf.localTime),
   local: nullable(hf.localTimestamp),
-  instant: nullable(hf.timestamp),
+  instant: nullable(sqlType("TIMESTAMP_LTZ(3)", hf.timestamp)),
   tags: nullable(array(nullable(string))),
   counts: nullable(hf.record(nullable(integer))),
   nested: nullable(hf.row({ city: nullable(string), grid: nullable(array(nullable(array(nullable(integer))))) })),

@@ -55,6 +55,18 @@ test("a value that does not fit is refused with its field", () => {
   assert.throws(() => hf.row({ x: hf.structured() }), /in the field x: .* type of a field/)
 })
 
+test("an instant keeps its finer digits until it is changed", () => {
+  const [Timed, between] = [hf.row({ at: hf.timestamp }), hf.structured<{ at: Date }>()]
+  for (const at of ["1969-12-31T23:59:59.999001Z", "2020-01-01T01:02:03.123450Z", "2020-01-01T01:02:03.000000001Z"]) {
+    const text = JSON.stringify({ at })
+    const moved = read(between, String(between.encode(read(Timed, text))))
+    assert.equal(Timed.encode(moved), text)
+    assert.equal(hf.csv().toRow(moved), text)
+    moved.at.setTime(0)
+    assert.equal(Timed.encode(moved), '{"at":"1970-01-01T00:00:00.000Z"}')
+  }
+})
+
 test("absent is not null", () => {
   for (const text of ['{"id":1,"name":""}', '{"id":1,"name":"","bio":null}']) assert.equal(User.encode(read(User, text)), text)
   assert.equal(hf.csv().toRow({ a: undefined, b: null, c: new Map([[1, new Set([2n])]]) }), '{"b":null,"c":{"1":[2]}}')
