@@ -54,6 +54,7 @@ func TestNormalizer_Table(t *testing.T) {
 		{"TIMESTAMP_LTZ(3)", `"1969-12-31 23:59:59.9999+0100"`, `"1969-12-31T22:59:59.999Z"`}, {"TIMESTAMP_LTZ", `1700000000`, "!got a number"},
 		{"TIMESTAMP_LTZ", `"2026-03-29T01:30"`, "!time-zone"}, {"TIMESTAMP", `"2026-03-29T01:30Z"`, "!time-zone"},
 		{"DATE", `"2026-02-29"`, "!a date"}, {"DATE", `"2026-02-28T01:00"`, "!time of day"}, {"DATE", `"+12026-02-28"`, `"+12026-02-28"`},
+		{"DATE", `"+5874897-12-31"`, `"+5874897-12-31"`}, {"DATE", `"+9999999-01-01"`, "!32 bits"},
 		{"TIME(0)", `"01:02:03.9"`, `"01:02:03"`}, {"TIME", `"01:02:03Z"`, "!offset"}, {"MAP<INT, INT>", `{"1":1,"01":2}`, "!twice"},
 		{"ARRAY<ROW<a INT, b INT>>", `[{"b":"1","a":null},{}]`, `[{"a":null,"b":1},{}]`}, {"ROW<a INT>", `{"a":1,"\u0061":1}`, "!column v.a"},
 		{"ROW<name INT>", `{"Name":1}`, `!field "v.Name"`}, {"JSON", strings.Repeat("[", 100) + strings.Repeat("]", 100), "!nesting"},

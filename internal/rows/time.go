@@ -88,7 +88,11 @@ func (c *Converter) Date(v Value) (int32, error) {
 	if err == nil && (t.Unix()%secondsPerDay != 0 || t.Nanosecond() != 0) {
 		err = Reject("expected a date, got a date with a time of day")
 	}
-	return int32(t.Unix() / secondsPerDay), err
+	days := t.Unix() / secondsPerDay
+	if err == nil && int64(int32(days)) != days {
+		err = Reject("the date does not fit 32 bits in units of days")
+	}
+	return int32(days), err
 }
 
 // Time converts a time of day without an offset to the duration since midnight.
@@ -168,11 +172,11 @@ func parseTimestamp(b []byte) (t time.Time, hasOffset, ok bool) {
 	return t.Add(clock - offset), true, ok
 }
 
-// parseDate parses a date whose year has four digits, or a sign and up to six.
+// parseDate parses a date whose year has four digits, or a sign and up to seven, as PostgreSQL's dates may have.
 func parseDate(b []byte) (t time.Time, rest []byte, ok bool) {
 	n := 4
 	if sign := at(b, 0); sign == '+' || sign == '-' {
-		if n = skipDigits(b, 1); n < 5 || n > 7 {
+		if n = skipDigits(b, 1); n < 5 || n > 8 {
 			return t, nil, false
 		}
 	}

@@ -82,7 +82,7 @@ var (
 		"-infinity": "-infinity", "-inf": "-infinity", "negative_infinity": "-infinity",
 	}
 	endOfDay = regexp.MustCompile(`^24:00(:00(\.0+)?)?$`)
-	eraDate  = regexp.MustCompile(`^(\d{4,6})(-.*?)( BC)?$`)
+	eraDate  = regexp.MustCompile(`^(\d{4,7})(-.*?)( BC)?$`)
 )
 
 // wordOf returns PostgreSQL's text for a value that the kind's own form cannot express or spells differently, or "".
