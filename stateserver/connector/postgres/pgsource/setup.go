@@ -181,8 +181,9 @@ type publication struct {
 type member struct {
 	// Version changes when the table is added again.
 	Version string
-	// Filtered is set if only some rows or columns are published.
+	// Filtered is set if only some rows are published. Columns has the numbers of the published columns, or is nil for all.
 	Filtered bool
+	Columns  []int
 }
 
 // publicationQuery reads newer columns through JSON, and finds the entries for schemas through pg_depend, because older servers lack them.
@@ -191,8 +192,9 @@ const publicationQuery = `SELECT format('%s/%s', p.oid, p.xmin) AS version, pubi
 	(SELECT json_object_agg(c.oid, json_build_object(
 		'version', (SELECT string_agg(d.objid::text, ',' ORDER BY d.objid) FROM pg_depend d JOIN pg_depend e USING (classid, objid)
 			WHERE d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid AND e.refobjsubid = 0 AND e.refobjid IN (c.oid, c.relnamespace)),
-		'filtered', EXISTS (SELECT FROM pg_publication_rel r WHERE prpubid = p.oid AND prrelid = c.oid
-			AND coalesce(to_json(r) ->> 'prqual', to_json(r) ->> 'prattrs') IS NOT NULL)))
+		'filtered', EXISTS (SELECT FROM pg_publication_rel r WHERE prpubid = p.oid AND prrelid = c.oid AND to_json(r) ->> 'prqual' IS NOT NULL),
+		'columns', (SELECT json_agg(n::int) FROM pg_publication_rel r, json_array_elements_text((to_json(r) ->> 'prattrs')::json) n
+			WHERE prpubid = p.oid AND prrelid = c.oid)))
 	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ($2::oid[])
 		AND (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1)) AS members
 FROM pg_publication p WHERE pubname = $1`
@@ -209,6 +211,26 @@ func (c *config) readPublication(ctx context.Context, db *session, tables []*tab
 	return p, err
 }
 
+// checkMember refuses a publication that leaves out rows of a table, or columns that the job may need.
+func (c *config) checkMember(t *table, m member) error {
+	name := quote(c.publication())
+	all := fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s; ALTER PUBLICATION %[1]s ADD TABLE %[2]s;", name, t.Name)
+	switch {
+	case m.Filtered:
+		return needsUser("the publication %s has only some rows of %s; filter them in the program, and run: %s", name, t.Name, all)
+	case m.Columns == nil:
+		return nil
+	case c.fields == nil:
+		return needsUser("the publication %s has only some columns of %s; give the program's rows a type with those columns, or run: %s", name, t.Name, all)
+	}
+	for _, col := range t.Columns {
+		if c.reads(t, col.Name) && !slices.Contains(m.Columns, col.Number) {
+			return needsUser("the publication %s lacks the column %q of %s, which the job reads; to publish all columns, run: %s", name, col.Name, t.Name, all)
+		}
+	}
+	return nil
+}
+
 // planPublication returns the statements that make the publication fit, or an error with those statements if the source may not run
 // them.
 func (c *config) planPublication(ctx context.Context, db *session, s server, tables []*table) (statements string, _ error) {
@@ -221,9 +243,8 @@ func (c *config) planPublication(ctx context.Context, db *session, s server, tab
 	var missing []string
 	for _, t := range tables {
 		m, published := p.Members[t.OID]
-		if m.Filtered {
-			return "", needsUser("the publication %s has only some rows or columns of %s; run: ALTER PUBLICATION %[1]s DROP TABLE %[2]s; "+
-				"ALTER PUBLICATION %[1]s ADD TABLE %[2]s;", name, t.Name)
+		if err := c.checkMember(t, m); err != nil {
+			return "", err
 		}
 		if !published {
 			missing, may = append(missing, t.Name), may && t.Owned

@@ -119,3 +119,23 @@ func TestSetUp_KeyOfTheReplicaIdentity(t *testing.T) {
 		})
 	}
 }
+
+func TestSetUp_PublicationWithSomeColumnsOrRows(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.StartLogical(t)
+	if db.Query(t, "SELECT current_setting('server_version_num')::int >= 150000")[0] != "t" {
+		t.Skip("publications have lists and filters from PostgreSQL 15 on")
+	}
+	db.Query(t, `CREATE TABLE t (id int PRIMARY KEY, secret text, v int); INSERT INTO t VALUES (1, 's', 1);
+		CREATE PUBLICATION listed FOR TABLE t (id, v); CREATE PUBLICATION filtered FOR TABLE t WHERE (id > 0)`)
+	newJob(t, db, "t", "publication.name=filtered").expectRefusal("has only some rows")
+	j := newJob(t, db, "t", "publication.name=listed")
+	j.expectRefusal("give the program's rows a type")
+	j.spec.RowType = "op STRING, after ROW<id INT, secret STRING>"
+	j.expectRefusal(`lacks the column "secret"`)
+
+	j.spec.RowType = "op STRING, after ROW<id INT, v INT>"
+	j.start(false).catchUp()
+	db.Query(t, "UPDATE t SET v = 2")
+	j.catchUp().expectValues(1, `{"op":"u","key":{"id":1},"before":null,"after":{"id":1,"v":2}}`)
+}
