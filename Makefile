@@ -440,7 +440,7 @@ bench-postgres-source: postgres ## the reader of the PostgreSQL source beside De
 .PHONY: bench-connectors
 bench-connectors: ## PostgreSQL, Parquet, Avro and CSV beside Flink (FLINK_LIB), psql and Quix Streams: ten minutes
 	go run ./integration/nexmark $(NEXMARK_ARGS) go,flink,psql/append/1000000 go,flink/upsert/600000 go,flink/parquet/1000000 \
-	  go,flink/avro-nodes,avro-key,csv/4000000 python,quix/upsert/300000
+	  go,flink/avro-key,csv/4000000 python,quix/upsert/300000
 
 .PHONY: bench-avro
 bench-avro: ## Avro that a Go program decodes itself, beside Flink (FLINK_LIB): three minutes

@@ -176,9 +176,10 @@ def connectors() -> str:
     if not (report := result("connectors")):
         return ""
     links = "[Raw result](figures/connectors.json)"
-    if avro := result("avro"):
+    for name, where in ("avro", "in the program"), ("avro-nodes", "on the nodes"):
+        avro = result(name)
         report = report | {part: report[part] + avro[part] for part in ("rows", "ratios")}
-        links += ", and [the run of Avro in the program](figures/avro.json)"
+        links += f"; [Avro {where}](figures/{name}.json), at commit {avro['commit']}"
     work = {
         "append": "append to PostgreSQL",
         "upsert": "upsert 100,000 keys",
@@ -243,7 +244,7 @@ def headline() -> str:
     least = [min(ratio[row] for ratio in peers if row in ratio) for row in rates(result("python"), "python")]
     spread = f"from {number(min(least))} to {number(max(least))} times in {len(least)} cases"
     rows.append(["Python against the fastest of Quix Streams, Bytewax and Pathway", spread])
-    each = [r["per_core_second"]["median"] for name in ("connectors", "avro") for r in ratios(result(name), "go", "flink")]
+    each = [r["per_core_second"]["median"] for name in ("connectors", "avro", "avro-nodes") for r in ratios(result(name), "go", "flink")]
     spread = f"from {number(min(each))} to {number(max(each))} times in {len(each)} cases"
     rows.append(["PostgreSQL, Parquet, Avro and CSV in Go against a warm Flink, in rows per core-second", spread])
     return markdown(["", ""], rows)
