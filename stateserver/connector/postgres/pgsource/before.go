@@ -17,7 +17,7 @@ func (c change) hasFormerRow() bool {
 	switch {
 	case !c.wholeOld:
 		return false
-	case !t.partitioned() || !t.Grown && t.firstWithout(identityFull) == nil:
+	case !t.partitioned() || !t.Grown && !slices.ContainsFunc(t.Parts, func(p part) bool { return p.Identity != identityFull }):
 		return true
 	case slices.ContainsFunc(t.Parts, func(p part) bool { return p.Identity == identityIndex }): // an index may have more than the key
 		return false
@@ -31,20 +31,32 @@ func (c change) hasFormerRow() bool {
 	return false
 }
 
-// firstWithout returns the first part of the table that has another replica identity, or nil.
-func (t *table) firstWithout(identity string) *part {
-	if i := slices.IndexFunc(t.Parts, func(p part) bool { return p.Identity != identity }); i >= 0 {
-		return &t.Parts[i]
+// withoutFormerRows returns the names of the table's parts whose replica identity is not FULL.
+func (t *table) withoutFormerRows() (names []string) {
+	for _, p := range t.Parts {
+		if p.Identity != identityFull {
+			names = append(names, p.Name)
+		}
 	}
-	return nil
+	return names
 }
+
+// mostNamedParts limits the statements in a notice.
+const mostNamedParts = 5
 
 // noticeMixedIdentity points out a partitioned table in which only some parts log former rows.
 func (r *reader) noticeMixedIdentity(t *table) {
-	lacking := t.firstWithout(identityFull)
-	if lacking == nil || r.Emit == emitInserts || r.bounded() || !slices.ContainsFunc(t.Parts, func(p part) bool { return p.Identity == identityFull }) {
+	lacking := t.withoutFormerRows()
+	if len(lacking) == 0 || len(lacking) == len(t.Parts) || r.Emit == emitInserts || r.bounded() {
 		return
 	}
-	r.noticeOnce("identity-"+lacking.Name, fmt.Sprintf("some updates and deletes of %s have no `before`, because the table and each of its partitions "+
-		"need the replica identity FULL, which partitions do not inherit; run: ALTER TABLE %s REPLICA IDENTITY FULL;", t.Name, lacking.Name))
+	text := fmt.Sprintf("some updates and deletes of %s have no `before`, because the table and each of its partitions need the replica identity "+
+		"FULL, which partitions do not inherit; run:", t.Name)
+	for _, name := range lacking[:min(len(lacking), mostNamedParts)] {
+		text += fmt.Sprintf(" ALTER TABLE %s REPLICA IDENTITY FULL;", name)
+	}
+	if more := len(lacking) - mostNamedParts; more > 0 {
+		text += fmt.Sprintf(" and the same for %d more", more)
+	}
+	r.noticeOnce("identity-"+lacking[len(lacking)-1], text)
 }

@@ -21,10 +21,11 @@ func TestBefore_FollowsTheIdentityOfEachPartition(t *testing.T) {
 		`{"op":"u","key":{"id":1},"before":{"id":1,"v":"a"},"after":{"id":1,"v":"b"}}`,
 		`{"op":"d","key":{"id":2},"before":null,"after":null}`)
 
+	db.Query(t, "CREATE TABLE t3 PARTITION OF t FOR VALUES IN (3)")
 	j.checkpoint()
 	j.start(false).catchUp()
-	const remedy = "ALTER TABLE public.t2 REPLICA IDENTITY FULL;"
-	if notice := j.notices["identity-public.t2"]; !strings.HasSuffix(notice, remedy) {
+	const remedy = "ALTER TABLE public.t2 REPLICA IDENTITY FULL; ALTER TABLE public.t3 REPLICA IDENTITY FULL;"
+	if notice := j.notices["identity-public.t3"]; !strings.HasSuffix(notice, remedy) {
 		t.Errorf("the notice is %q, want one that ends with %q", notice, remedy)
 	}
 	db.Query(t, remedy+"INSERT INTO t VALUES (2, 'c'); DELETE FROM t WHERE id = 2")
