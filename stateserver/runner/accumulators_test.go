@@ -3,6 +3,7 @@ package runner_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -140,16 +141,18 @@ func TestAccumulators_GiveWhatStoredValuesGive(t *testing.T) {
 		`assigner { count: 7 }`, `assigner { count: 1 }`, `assigner { count: 9 count_slide: 4 }`, `assigner { count: 3 count_slide: 1 }`,
 	} {
 		random, step, bound := rand.New(rand.NewPCG(uint64(i), 0)), int64(1), int64(50)
+		odd := []string{"stored", "bad"}
 		if strings.Contains(window, "zone") {
 			step, bound = 4*hour, 50*4*hour
 		} else if strings.Contains(window, "lateness") {
 			bound = 1
+			odd[1] = "stored" // whether a window has a result before its bad value depends on when watermarks come
 		}
 		var records []given
 		for n := range int64(600) {
 			g := given{strconv.Itoa(random.IntN(3)), strconv.Itoa(int(n)), 1_700_000_000_000 + step*(n-random.Int64N(50))}
 			if g.key == "0" && n > 100 && random.IntN(20) == 0 {
-				g.value = []string{"stored", "bad"}[random.IntN(2)]
+				g.value = odd[random.IntN(2)]
 			}
 			records = append(records, g)
 		}
@@ -165,8 +168,23 @@ func TestAccumulators_GiveWhatStoredValuesGive(t *testing.T) {
 		if !accumulated.local || accumulated.added == 0 || accumulated.stored == 0 {
 			t.Errorf("%s: references are allowed: %t, %d values were added and %d stored", window, accumulated.local, accumulated.added, accumulated.stored)
 		}
-		same(t, accumulated.lines("print"), plain.lines("print")...)
+		got, want := accumulated.lines("print"), plain.lines("print")
+		if strings.Contains(window, "lateness") {
+			got, want = lastRevisions(got), lastRevisions(want)
+		}
+		same(t, got, want...)
 	}
+}
+
+// lastRevisions returns the line with the most values for each key and window.
+func lastRevisions(lines []string) []string {
+	last := map[string]string{}
+	for _, line := range lines {
+		if window := line[:strings.LastIndexByte(line, ' ')]; len(line) > len(last[window]) {
+			last[window] = line
+		}
+	}
+	return slices.Collect(maps.Values(last))
 }
 
 func TestAccumulators_TakeOverStoredValues(t *testing.T) {
