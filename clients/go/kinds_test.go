@@ -295,13 +295,23 @@ func TestKinds_OnlyWhatIsThereTakesRoom(t *testing.T) {
 		2: string(statevalue.AppendTimedElement(statevalue.AppendTimedElement(nil, 1, []byte(large)), 4900, []byte(large))),
 		3: string(statevalue.AppendEntry(nil, []byte("k"), []byte(larger))),
 	}
-	for range 3 {
-		answer(s, s.Get(), stored)
-	}
-	for _, op := range faketest.Ops(s.Flush()) {
-		if n := strings.Count(string(op.Value), large); n != 1 {
-			t.Errorf("%v of state %d has %d large values", op.Op, op.State, n)
+	// A slow batch is flushed before its end, so the last Get may come after a flush.
+	for flushed := map[uint32]bool{}; len(flushed) < len(stored); {
+		m := s.Next()
+		if g := m.GetGet(); g != nil {
+			answer(s, g, stored)
+			continue
 		}
+		if m.GetFlush() == nil {
+			t.Fatalf("expected Get or Flush, got %v", m)
+		}
+		for _, op := range faketest.Ops(m.GetFlush()) {
+			flushed[op.State] = true
+			if n := strings.Count(string(op.Value), large); n != 1 {
+				t.Errorf("%v of state %d has %d large values", op.Op, op.State, n)
+			}
+		}
+		s.Ack(1, m.GetFlush().GetSeq())
 	}
 }
 
