@@ -73,7 +73,7 @@ func TestLoans_AnEarlyCutKeepsTheValues(t *testing.T) {
 		target.Pending(1, coordinator.InFlightNoLimit)
 		a.passed(1)
 		r.senders[1].passed(1)
-		time.Sleep(defaultLimits.cutAfter)
+		time.Sleep(defaultLimits.cutAfter) // the queue takes an early cut after this time
 		synctest.Wait()
 		if e := target.Passed(1, 1, 1); e != nil {
 			t.Fatal(e)

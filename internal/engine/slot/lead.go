@@ -7,7 +7,7 @@ import "time"
 const mostLead, leadPatience = 4096, 30 * time.Millisecond
 
 // `lead` keeps a source's records from running far ahead of its watermark. On a busy machine the watermark would be tens of milliseconds
-// behind, and windows and joins would hold all records of that time. The wait leaves the processor to the node that has to answer.
+// behind, and windows and joins would hold all records of that time. While the source waits, the node gets the processor and can answer.
 type lead struct {
 	// `slowest` is the time of the slowest split in the last report.
 	slowest int64
@@ -16,8 +16,8 @@ type lead struct {
 	records uint64
 }
 
-// `told` notes a report. A watermark is expected only if the slowest split has advanced. After a wait in vain, none is expected until
-// one has come.
+// `told` records a timestamp report. A watermark is expected only if the slowest split has advanced. If a wait times out, the source does not wait
+// again until a watermark has arrived.
 func (l *lead) told(slowest int64, records uint64) {
 	if slowest > l.slowest && l.toldAt.IsZero() {
 		l.toldAt = time.Now()

@@ -26,7 +26,7 @@ func TestLead_WaitsOnlyForAWatermarkThatIsExpected(t *testing.T) {
 		expect("while time stands still", 9*mostLead, false)
 
 		l.told(30, 9*mostLead)
-		time.Sleep(leadPatience)
+		time.Sleep(leadPatience) // advances synctest's fake clock
 		expect("after a wait in vain", 10*mostLead, false)
 		l.told(40, 10*mostLead)
 		expect("while no watermarks come", 11*mostLead, false)

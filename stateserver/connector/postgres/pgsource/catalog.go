@@ -19,7 +19,7 @@ type table struct {
 	// Kind is pg_class.relkind.
 	Kind    string
 	Columns []column
-	// Key names the columns that tell the rows apart. See chooseKey. Deferrable is set if they are those of a deferrable primary key.
+	// Key names the columns that identify a row; see chooseKey. Deferrable is set if the table's primary key is deferrable.
 	Key                                   []string
 	Deferrable, Inherited, Policed, Owned bool
 	// Parts holds the table itself, and then its partitions at all levels.
