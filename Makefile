@@ -322,28 +322,28 @@ planted-fast: ## those of them that need no cluster, as CI does
 	scripts/planted.sh fast
 
 .PHONY: model
-model: ## the models of docs/model: small configurations and most mutations, as CI does (two minutes of one core)
-	python3 docs/model/exactly_once_model.py
-	python3 docs/model/host_state_model.py
-	python3 docs/model/release_model.py
-	python3 docs/model/exchange_model.py
-	python3 docs/model/time_model.py
-	python3 docs/model/withdrawal_model.py
-	python3 docs/model/target_model.py
-	python3 docs/model/table_source_model.py
-	python3 docs/model/shared_files_model.py
+model: ## the models of docs/internals/model: small configurations and most mutations, as CI does (two minutes of one core)
+	python3 docs/internals/model/exactly_once_model.py
+	python3 docs/internals/model/host_state_model.py
+	python3 docs/internals/model/release_model.py
+	python3 docs/internals/model/exchange_model.py
+	python3 docs/internals/model/time_model.py
+	python3 docs/internals/model/withdrawal_model.py
+	python3 docs/internals/model/target_model.py
+	python3 docs/internals/model/table_source_model.py
+	python3 docs/internals/model/shared_files_model.py
 
 .PHONY: model-full
 model-full: ## every configuration and every mutation of the models (half an hour of one core)
-	python3 docs/model/exactly_once_model.py --full
-	python3 docs/model/host_state_model.py --full
-	python3 docs/model/release_model.py --full
-	python3 docs/model/exchange_model.py --full
-	python3 docs/model/time_model.py
-	python3 docs/model/withdrawal_model.py
-	python3 docs/model/target_model.py
-	python3 docs/model/table_source_model.py
-	python3 docs/model/shared_files_model.py
+	python3 docs/internals/model/exactly_once_model.py --full
+	python3 docs/internals/model/host_state_model.py --full
+	python3 docs/internals/model/release_model.py --full
+	python3 docs/internals/model/exchange_model.py --full
+	python3 docs/internals/model/time_model.py
+	python3 docs/internals/model/withdrawal_model.py
+	python3 docs/internals/model/target_model.py
+	python3 docs/internals/model/table_source_model.py
+	python3 docs/internals/model/shared_files_model.py
 
 .PHONY: bench
 bench: build-bench ## benchmarks: figures, no verdict; those of the commands need about twelve minutes

@@ -7,7 +7,7 @@ import (
 )
 
 // A chain is a group of operators whose records stay within one subtask; a vertex runs one chain. All other edges move records
-// between subtasks. Vertices that are connected by such edges form a region (docs/exchange.md).
+// between subtasks. Vertices that are connected by such edges form a region (docs/internals/exchange.md).
 
 // MaxRegion is the maximum number of subtasks in a region. The limit exists because one log entry assigns all subtasks of a region.
 const MaxRegion = 512

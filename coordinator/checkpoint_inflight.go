@@ -12,7 +12,7 @@ import (
 )
 
 // InFlightFormat is the format and name of the snapshot part that holds a subtask's in-flight records in an unaligned checkpoint (rule X7 of
-// docs/exchange.md). No state backend may use it.
+// docs/internals/exchange.md). No state backend may use it.
 const InFlightFormat = "in-flight"
 
 // InFlightNoLimit is the value of PendingView.InFlight for a job that can write snapshot parts to files.

@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// applySubmit creates a job, or joins the running job of that name (see the life of a job in docs/architecture.md). The command
+// applySubmit creates a job, or joins the running job of that name (see the life of a job in docs/internals/architecture.md). The command
 // needs no request id, because a repeated submission simply joins the job.
 func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1.CommandResult {
 	spec, err := m.specOf(c)

@@ -10,7 +10,7 @@ import (
 )
 
 // The subtasks of a region share one attempt: a single log entry assigns all of the subtasks, and when one attempt ends, all end
-// (rule X1 of docs/exchange.md). The index of that entry is therefore the fencing token of each subtask, and distinguishes the
+// (rule X1 of docs/internals/exchange.md). The index of that entry is therefore the fencing token of each subtask, and distinguishes the
 // records of different attempts.
 
 // ForRegion visits all subtasks in the region of a vertex, including the vertex's own. It visits none if the vertex is in no

@@ -12,7 +12,7 @@ import (
 
 // TestRegion_NoCheckpointMixesAttempts applies random interleavings of frames that come late, twice or never with failures,
 // losses, checkpoints and assignments of two regions and a subtask beside them. Of a region all subtasks run by one token or
-// none does, and the acks of a completed checkpoint are of one token in each region (rules X1 and X8 of docs/exchange.md).
+// none does, and the acks of a completed checkpoint are of one token in each region (rules X1 and X8 of docs/internals/exchange.md).
 func TestRegion_NoCheckpointMixesAttempts(t *testing.T) {
 	completed := 0
 	rapid.Check(t, func(r *rapid.T) {

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file handles EXACTLY_ONCE output (docs/exactly-once.md). A job has one sink record for each subtask of a Kafka sink, and a
+// This file handles EXACTLY_ONCE output (docs/internals/exactly-once.md). A job has one sink record for each subtask of a Kafka sink, and a
 // single record for any other sink. A completed checkpoint adds units of output to a record. A unit is removed once it is
 // published.
 

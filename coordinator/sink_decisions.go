@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file applies the user's decisions about output that a sink's target rejects (rule E16 of docs/exactly-once.md;
+// This file applies the user's decisions about output that a sink's target rejects (rule E16 of docs/internals/exactly-once.md;
 // stateserver/connector/kafka/DESIGN.md lists the cases).
 
 // maxDiscarded limits how many records of one unit may be discarded individually, because the log and every snapshot list those

@@ -12,7 +12,7 @@ import (
 
 // One record can end every attempt that reads it: the record may make user code fail, kill the process, or take longer than the
 // checkpoint timeout. The machine therefore counts ended attempts by record. If the record is unknown, the next attempts report
-// each record before processing it (docs/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6, the mechanism also
+// each record before processing it (docs/internals/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6, the mechanism also
 // covers records from other subtasks. Each such record is identified by the source record that it derives from.
 const (
 	// silentEnds is the number of attempts that must end without an explanation before the next attempt reports each record that it

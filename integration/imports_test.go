@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// The import rules, see the packages in docs/architecture.md:
+// The import rules, see the packages in docs/internals/architecture.md:
 //
 //	cmd -> stateserver -> raftstore -> coordinator -> proto
 //

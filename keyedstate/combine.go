@@ -11,7 +11,7 @@ import (
 // needs them too. This file wraps the functions for backends, with the errors of this package.
 //
 // A stored value has the form that Get returns. With a TTL, a timestamp precedes the value, or each element of a list or entry of a
-// map (docs/protocol.md, 5.10). An empty list or map is not stored; its key is absent.
+// map (docs/internals/protocol.md, 5.10). An empty list or map is not stored; its key is absent.
 
 // `rules` returns the part of the configuration that package statevalue needs.
 func (c *StateConfig) rules() statevalue.State {

@@ -6,7 +6,7 @@ import "github.com/holdfast-io/holdfast/internal/statevalue"
 // here.
 type Kind = statevalue.Kind
 
-// These are the kinds of state. docs/protocol.md, 5.9, describes the encoding of lists and maps.
+// These are the kinds of state. docs/internals/protocol.md, 5.9, describes the encoding of lists and maps.
 const (
 	KindValue = statevalue.Value
 	KindList  = statevalue.List

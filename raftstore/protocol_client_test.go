@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// process is an operator process with one slot, after docs/protocol.md.
+// process is an operator process with one slot, after docs/internals/protocol.md.
 type process struct {
 	w              *world
 	name, instance string

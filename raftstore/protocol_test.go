@@ -19,7 +19,7 @@ import (
 // operator processes with a working copy whose values are lists of the offsets
 // counted in them, leaders that propose from any state, and a network in which
 // every proposal stays under way for ever, to be applied late, twice or never.
-// After each step it asks what docs/architecture.md demands (see check), and at
+// After each step it asks what docs/internals/architecture.md demands (see check), and at
 // the end that the way to a further checkpoint is open.
 func TestProtocol_Invariants(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {

@@ -104,14 +104,14 @@ nav:
           - TypeScript: clients/typescript/README.md
           - TypeScript API: api/typescript/modules/index.html
   - Internals:
-      - docs/architecture.md
-      - docs/exactly-once.md
-      - docs/exchange.md
-      - docs/simple-mode.md
-      - docs/protocol.md
-      - docs/model/README.md
-      - docs/profiles.md
-      - docs/testing.md
+      - docs/internals/architecture.md
+      - docs/internals/exactly-once.md
+      - docs/internals/exchange.md
+      - docs/internals/simple-mode.md
+      - docs/internals/protocol.md
+      - docs/internals/model/README.md
+      - docs/internals/profiles.md
+      - docs/internals/testing.md
       - CONTRIBUTING.md
       - Designs:
           - Coordinator: coordinator/DESIGN.md

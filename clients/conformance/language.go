@@ -1,4 +1,4 @@
-// Package conformance knows the clients that are held to docs/protocol.md or docs/simple-mode.md, and notes what
+// Package conformance knows the clients that are held to docs/internals/protocol.md or docs/internals/simple-mode.md, and notes what
 // each of them passes. DESIGN.md says what a client brings with it.
 package conformance
 
@@ -30,11 +30,11 @@ type Mode string
 
 // The modes.
 const (
-	// Full is docs/protocol.md.
+	// Full is docs/internals/protocol.md.
 	Full Mode = "full"
 	// OnNodes is Full, with sources that run on the nodes.
 	OnNodes Mode = "on-nodes"
-	// Simple is docs/simple-mode.md.
+	// Simple is docs/internals/simple-mode.md.
 	Simple Mode = "simple"
 )
 

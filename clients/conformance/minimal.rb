@@ -2,7 +2,7 @@
 # frozen_string_literal: true
 
 # A whole program of the simple mode, without a library of Holdfast: it numbers the values of a topic by value, and the nodes write
-# each with its number to another topic, exactly once. The numbers are rules of docs/simple-mode.md. It needs Ruby's gRPC, and the
+# each with its number to another topic, exactly once. The numbers are rules of docs/internals/simple-mode.md. It needs Ruby's gRPC, and the
 # code that protoc makes of simple.proto (Debian: ruby-grpc and ruby-grpc-tools):
 #
 #   protoc -I proto/holdfast/simple/v1 --ruby_out=DIR --grpc_out=DIR --plugin=protoc-gen-grpc=/usr/bin/grpc_ruby_plugin simple.proto

@@ -56,7 +56,7 @@ type jobOfName struct {
 }
 
 // Jobs is what the administration of jobs of one name is to its callers
-// (docs/protocol.md; architecture, invariant 6): a submission joins the job
+// (docs/internals/protocol.md; architecture, invariant 6): a submission joins the job
 // that goes on or makes a new one, an ended one stays ended, and a request id
 // gets one answer however often it is used.
 var Jobs = porcupine.Model{

@@ -185,7 +185,7 @@ func BadCalls(t *testing.T, c *harness.Cluster) {
 			return err
 		}, invalidRequest("10001 keys, at most 10000 are allowed; send several Gets")},
 		{"random bytes", raw(holdfastv1.JobService_Describe_FullMethodName, []byte("\xff\xff random")),
-			invalidRequest("the 9 bytes are not a valid DescribeRequest; the client was generated from another proto file, or a proxy has changed the request; see rule 3.7 of docs/protocol.md")},
+			invalidRequest("the 9 bytes are not a valid DescribeRequest; the client was generated from another proto file, or a proxy has changed the request; see rule 3.7 of docs/internals/protocol.md")},
 		{"a request of 5 MiB", raw(holdfastv1.JobService_Describe_FullMethodName, make([]byte, 5<<20)),
 			failure{code: codes.ResourceExhausted, reason: tooLarge, outcome: "final", message: "a message DescribeRequest has 5242880 bytes, at most 4194304 are allowed; send several"}},
 		{"a request of 9 MiB", raw(holdfastv1.JobService_Describe_FullMethodName, make([]byte, 9<<20)),

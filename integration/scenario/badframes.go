@@ -35,11 +35,11 @@ type badFrame struct {
 	coPartitioned bool
 }
 
-// violates returns the failure expected for a frame that breaks the given rule of docs/protocol.md.
+// violates returns the failure expected for a frame that breaks the given rule of docs/internals/protocol.md.
 func violates(rule, text string) failure {
 	return failure{
 		code: codes.InvalidArgument, reason: violation, outcome: "final",
-		message: text + "; see rule " + rule + " of docs/protocol.md", metadata: []string{"rule"},
+		message: text + "; see rule " + rule + " of docs/internals/protocol.md", metadata: []string{"rule"},
 	}
 }
 

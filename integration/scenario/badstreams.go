@@ -189,7 +189,7 @@ func NeverReads(t *testing.T, c *harness.Cluster) {
 	s.ReadAgain()
 	expectFailure(t, "a stream that does not read", s.End(harness.Patience()), failure{
 		code: codes.ResourceExhausted, reason: "OVERLOADED", outcome: "not_applied", retry: true,
-		message: "the client does not read its stream: 1024 messages wait for it; it must read in a thread of its own (rule 3.4 of docs/protocol.md)",
+		message: "the client does not read its stream: 1024 messages wait for it; it must read in a thread of its own (rule 3.4 of docs/internals/protocol.md)",
 	})
 	t.Logf("the node took %d KiB more, of %d KiB that were asked for", most>>10, asks*values*valueBytes>>10)
 	if most > maxUnreadBytes {

@@ -30,7 +30,7 @@ func (s SinkTarget) spec() *holdfastv1.SinkSpec {
 // SinkExactlyOnce kills in turn the leader, the host, the operator and the node that
 // publishes while numbered output goes on. In the end the topic has what was put out before
 // the newest checkpoint, each record once, in order for each key (rules E1 to E14 of
-// docs/exactly-once.md).
+// docs/internals/exactly-once.md).
 func SinkExactlyOnce(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, target SinkTarget, kills int) {
 	cfg.Sink, cfg.CheckpointMs = target.spec(), 100
 	if cfg.Pause == 0 {

@@ -10,7 +10,7 @@ import (
 )
 
 // SinkRedirect ends a job whose output waits for a topic that does not come, restores it, and sends what waits to another
-// topic (rule E16 of docs/exactly-once.md): it is there between what the first topic had and what the restored job puts
+// topic (rule E16 of docs/internals/exactly-once.md): it is there between what the first topic had and what the restored job puts
 // into that. away takes the topics away, or brings them back.
 func SinkRedirect(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, target, second SinkTarget, away func(bool)) {
 	const slots = 2

@@ -33,7 +33,7 @@ type SinkRestoreCase struct {
 
 // SinkRestore ends a job for good between COMPLETED and publishing, and restores another
 // one from what it has left. The output that was not published is published once, under
-// the old ids, before any of the new job (rules E14 and E15 of docs/exactly-once.md).
+// the old ids, before any of the new job (rules E14 and E15 of docs/internals/exactly-once.md).
 // away takes the topics away, or brings them back.
 func SinkRestore(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, target SinkTarget, away func(bool), r SinkRestoreCase) {
 	old := startLeft(t, c, cfg, target, away, r.Slots)
@@ -156,7 +156,7 @@ func waitOwnSinks(c *harness.Cluster, f *harness.Flusher) {
 }
 
 // SinkTakeOver deploys a version of a program with other parallelism while output of the old one waits for its topic. All of it
-// is published once, and before any of the new version (rules E14 and E15 of docs/exactly-once.md).
+// is published once, and before any of the new version (rules E14 and E15 of docs/internals/exactly-once.md).
 func SinkTakeOver(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, target SinkTarget, away func(bool)) {
 	old := startLeft(t, c, cfg, target, away, 2)
 	cfg = old.Config

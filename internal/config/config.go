@@ -158,7 +158,7 @@ type S3 struct {
 	HostStyle bool `key:""`
 }
 
-// Sink configures how the node publishes the output of jobs; see docs/exactly-once.md.
+// Sink configures how the node publishes the output of jobs; see docs/internals/exactly-once.md.
 type Sink struct {
 	SecretsDirectory string          `key:"sink.secrets.directory" derived:"none" about:"Directory of secrets for connectors. A property of an exactly-once sink, of a source on the nodes or of the simple mode names one as ${file:NAME}. Rules say which jobs may use which file; without any, all may use all."`
 	SpoolMaxSize     flinkunits.Size `key:"sink.spool.max-size" default:"64 mb" min:"1 mb" max:"64 gb" about:"Exactly-once output that a subtask may write between checkpoints. It is buffered on the host's disk, in state.directory. At half of this size a checkpoint starts early; at the full size the subtask waits."`

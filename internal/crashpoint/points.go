@@ -41,7 +41,7 @@ const (
 	CompleteReceived Point = "operator-complete-received"
 )
 
-// The points of exactly-once output, in the order in which a unit reaches them. The rules are those of docs/exactly-once.md.
+// The points of exactly-once output, in the order in which a unit reaches them. The rules are those of docs/internals/exactly-once.md.
 const (
 	// SpoolWritten: output of an operator is in the spool, in a segment that is open.
 	SpoolWritten Point = "host-spool-written"

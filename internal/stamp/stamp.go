@@ -1,5 +1,5 @@
 // Package stamp defines the stamp that identifies a provisional result of a window or a join, so that the result can be withdrawn
-// later (docs/protocol.md, 16.6).
+// later (docs/internals/protocol.md, 16.6).
 package stamp
 
 import (

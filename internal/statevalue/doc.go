@@ -1,4 +1,4 @@
-// Package statevalue encodes the lists and maps of keyed state as bytes (docs/protocol.md, 5.9), with or without the timestamps
+// Package statevalue encodes the lists and maps of keyed state as bytes (docs/internals/protocol.md, 5.9), with or without the timestamps
 // that a TTL needs.
 //
 // Without times:

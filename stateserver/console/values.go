@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// keyTypes lists the key types of docs/protocol.md (5.9) that a user can type.
+// keyTypes lists the key types of docs/internals/protocol.md (5.9) that a user can type.
 var keyTypes = []string{"string", "int64", "float64", "bool", "json", "bytes"}
 
 // shownLength is the maximum number of characters of a key or value that a page shows.

@@ -1,3 +1,3 @@
-// Package exchange moves records between the subtasks of a job. docs/exchange.md has the rules, and DESIGN.md explains how a node
+// Package exchange moves records between the subtasks of a job. docs/internals/exchange.md has the rules, and DESIGN.md explains how a node
 // implements them.
 package exchange

@@ -178,10 +178,10 @@ func NoLeader() *holdfastv1.Error {
 	}
 }
 
-// Violation returns the error for a frame that breaks a rule of docs/protocol.md.
+// Violation returns the error for a frame that breaks a rule of docs/internals/protocol.md.
 func Violation(rule, message string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PROTOCOL_VIOLATION,
-		message+"; see rule "+rule+" of docs/protocol.md", "rule", rule)
+		message+"; see rule "+rule+" of docs/internals/protocol.md", "rule", rule)
 }
 
 // TooLarge returns the error for a frame, key or value that exceeds a limit announced in Welcome.

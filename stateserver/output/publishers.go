@@ -25,7 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// A node's publishers commit the output that the state machine assigns to this process (rules E7 to E14 of docs/exactly-once.md).
+// A node's publishers commit the output that the state machine assigns to this process (rules E7 to E14 of docs/internals/exactly-once.md).
 // Publishers keep no state of their own, so another node can continue from the log and the markers.
 
 const (

@@ -1,4 +1,4 @@
-// Package runner is the node's side of the simple mode (docs/simple-mode.md). The runner builds a job from a plan with the Go
+// Package runner is the node's side of the simple mode (docs/internals/simple-mode.md). The runner builds a job from a plan with the Go
 // engine, runs the job inside the node, and calls the program to run the program's functions. DESIGN.md explains the design.
 package runner
 
@@ -132,7 +132,7 @@ func statusOf(cause error) error {
 // violation returns the ending for a program that has broken a rule.
 func violation(rule, format string, args ...any) ending {
 	return ending{&simplev1.End{
-		ExitStatus: 1, Reason: "PROTOCOL_VIOLATION", Message: text(fmt.Sprintf("the client breaks rule %s of docs/simple-mode.md: %s", rule, fmt.Sprintf(format, args...))),
+		ExitStatus: 1, Reason: "PROTOCOL_VIOLATION", Message: text(fmt.Sprintf("the client breaks rule %s of docs/internals/simple-mode.md: %s", rule, fmt.Sprintf(format, args...))),
 	}}
 }
 

@@ -90,7 +90,7 @@ func newSession(cfg Config, stream grpc.BidiStreamingServer[simplev1.RunRequest,
 // `read` receives the program's messages until the session ends.
 func (x *session) read(plans chan<- *simplev1.Plan) {
 	silent := time.AfterFunc(planTimeout, func() {
-		x.end(status.Error(codes.Unavailable, "the program is silent: it must send its plan immediately and answer each heartbeat (rule S3 of docs/simple-mode.md)"))
+		x.end(status.Error(codes.Unavailable, "the program is silent: it must send its plan immediately and answer each heartbeat (rule S3 of docs/internals/simple-mode.md)"))
 	})
 	defer silent.Stop()
 	for first := true; x.ctx.Err() == nil; first = false {

@@ -24,7 +24,7 @@ type part struct {
 	text    string
 }
 
-// write makes the stored bytes of parts, by docs/protocol.md alone.
+// write makes the stored bytes of parts, by docs/internals/protocol.md alone.
 func write(d *holdfastv1.StateDescriptor, parts []part) (out []byte) {
 	le := binary.LittleEndian
 	for _, p := range parts {

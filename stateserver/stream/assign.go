@@ -65,7 +65,7 @@ func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.Stat
 	})
 }
 
-// piecedValueBytes is the size limit of a value that a client sends in several pieces (docs/protocol.md, 5.14).
+// piecedValueBytes is the size limit of a value that a client sends in several pieces (docs/internals/protocol.md, 5.14).
 const piecedValueBytes = 16 << 20
 
 // `assigned` hands an attempt to the client. The caller holds mu.

@@ -124,7 +124,7 @@ func (bs *barriers) follow(v coordinator.SubtaskView) {
 }
 
 // offer sends the barrier of a pending checkpoint. A source gets the barrier at once, and any other chain gets the barrier when
-// that chain's inputs are aligned (rule X7 of docs/exchange.md).
+// that chain's inputs are aligned (rule X7 of docs/internals/exchange.md).
 func (bs *barriers) offer(p *coordinator.PendingView) {
 	x, h, first := bs.x, &bs.x.hold, time.Time{}
 	if e := h.edges; e != nil && e.inputs {

@@ -193,7 +193,7 @@ func (x *session) push(m *holdfastv1.HostMessage) {
 	case x.out <- m:
 	case <-x.ctx.Done():
 	default:
-		x.fail(failure.Overloaded(fmt.Sprintf("the client does not read its stream: %d messages wait for it; it must read in a thread of its own (rule 3.4 of docs/protocol.md)", outgoingQueue)))
+		x.fail(failure.Overloaded(fmt.Sprintf("the client does not read its stream: %d messages wait for it; it must read in a thread of its own (rule 3.4 of docs/internals/protocol.md)", outgoingQueue)))
 	}
 }
 

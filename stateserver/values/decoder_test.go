@@ -16,7 +16,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// stored writes numbers in little endian and texts after their lengths, as docs/protocol.md has it.
+// stored writes numbers in little endian and texts after their lengths, as docs/internals/protocol.md has it.
 func stored(fields ...any) (b []byte) {
 	for _, f := range fields {
 		switch f := f.(type) {

@@ -1,4 +1,4 @@
-// Package values converts state keys and values to and from text, according to the types of docs/protocol.md (5.9) and the stored
+// Package values converts state keys and values to and from text, according to the types of docs/internals/protocol.md (5.9) and the stored
 // form of windows and joins (16.2). The console, the command line and REST all read state through this package's [Decoder].
 package values
 

@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A `form` is the way in which a state stores accumulators. The state's name identifies the form (docs/protocol.md, 16.2).
+// A `form` is the way in which a state stores accumulators. The state's name identifies the form (docs/internals/protocol.md, 16.2).
 type form int
 
 const (

@@ -1,5 +1,5 @@
 // Package watermark computes event time where several inputs meet: the splits of a source, or the senders of a queue (rule X13 of
-// docs/exchange.md). It has no clock of its own.
+// docs/internals/exchange.md). It has no clock of its own.
 package watermark
 
 import (

@@ -43,8 +43,8 @@ func write(from, to string) error {
 
 // levels are the tables of the page, in their order.
 var levels = []struct{ name, title, text string }{
-	{"protocol", "Protocol", "Clients of the full protocol, against a scripted node. The number is the rule of [the protocol](../../docs/protocol.md)."},
-	{"simple", "Simple mode", "Clients of the simple mode, against a scripted node. The number is the rule of [the simple mode](../../docs/simple-mode.md)."},
+	{"protocol", "Protocol", "Clients of the full protocol, against a scripted node. The number is the rule of [the protocol](../../docs/internals/protocol.md)."},
+	{"simple", "Simple mode", "Clients of the simple mode, against a scripted node. The number is the rule of [the simple mode](../../docs/internals/simple-mode.md)."},
 	{"semantics", "Semantics", "All clients, on a cluster of three nodes with a real Kafka."},
 }
 

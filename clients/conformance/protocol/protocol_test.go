@@ -1,4 +1,4 @@
-// Package protocol holds clients to docs/protocol.md: it starts the test operator of a
+// Package protocol holds clients to docs/internals/protocol.md: it starts the test operator of a
 // language as a process, and plays the host and Kafka for it.
 package protocol
 

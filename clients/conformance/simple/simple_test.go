@@ -1,4 +1,4 @@
-// Package simple holds clients to docs/simple-mode.md: it starts the test operator of a language as a process, and plays the
+// Package simple holds clients to docs/internals/simple-mode.md: it starts the test operator of a language as a process, and plays the
 // node for it.
 package simple
 

@@ -93,7 +93,7 @@ func (s *state) answer(g *holdfastv1.Get, now int64) *holdfastv1.Values {
 	return v
 }
 
-// timer is a timer in its stored form (docs/protocol.md, 15.6).
+// timer is a timer in its stored form (docs/internals/protocol.md, 15.6).
 type timer struct {
 	time      int64
 	key, name string

@@ -32,7 +32,7 @@ type Sink struct {
 //
 // With sink.ExactlyOnce, the nodes write instead of the program. The properties then configure the nodes' producer, use Kafka's
 // names, and are stored in the job's specification. So write a password as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}, which the
-// node resolves when it connects; docs/exactly-once.md says which secrets a job may use.
+// node resolves when it connects; docs/internals/exactly-once.md says which secrets a job may use.
 func NewSink(topic string, properties Properties) *Sink {
 	return &Sink{topics: []string{topic}, properties: maps.Clone(properties), weak: new(sync.Once), sizes: &learnedSizes{by: map[string]int32{}}}
 }

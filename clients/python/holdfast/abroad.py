@@ -1,4 +1,5 @@
-"""The encoding of values and keys for programs in other languages (docs/protocol.md, 14.9). State uses the same encoding."""
+"""The encoding of values and keys for programs in other languages
+(docs/internals/protocol.md, 14.9). State uses the same encoding."""
 
 from __future__ import annotations
 

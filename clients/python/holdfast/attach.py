@@ -1,4 +1,4 @@
-"""Functions for a job that another program submits (docs/protocol.md, 1 and 14.9)."""
+"""Functions for a job that another program submits (docs/internals/protocol.md, 1 and 14.9)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The end of a bounded job: its program waits until the output is written (docs/simple-mode.md, S28)."""
+"""The end of a bounded job: its program waits until the output is written (docs/internals/simple-mode.md, S28)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""An attempt's handling of checkpoints, including the last one at the end of its input (docs/protocol.md, 6 and 8.2)."""
+"""An attempt's handling of checkpoints, including the last one at the end of its input
+(docs/internals/protocol.md, 6 and 8.2)."""
 
 from __future__ import annotations
 

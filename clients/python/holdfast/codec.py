@@ -1,4 +1,4 @@
-"""How values become the bytes of docs/protocol.md, 5.9, and back."""
+"""How values become the bytes of docs/internals/protocol.md, 5.9, and back."""
 
 from __future__ import annotations
 

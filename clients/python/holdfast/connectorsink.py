@@ -1,4 +1,4 @@
-"""The sink for any connector that runs on the nodes, other than Kafka (docs/simple-mode.md, S25)."""
+"""The sink for any connector that runs on the nodes, other than Kafka (docs/internals/simple-mode.md, S25)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ Time = Callable[[], int | None]
 STAMP_BYTES = 96  # the maximum size of a header with a stamp
 CHANGE_MARK = b'"change"'
 """The key of a row that was extracted from a change, and whose values are therefore in Debezium's representation
-(docs/simple-mode.md, S25).
+(docs/internals/simple-mode.md, S25).
 """
 FILLER = re.compile(rb'null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*"')
 """The placeholder values that Debezium uses for a deleted row's columns when the database has not logged those columns."""

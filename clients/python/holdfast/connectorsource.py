@@ -1,4 +1,4 @@
-"""The source for any connector that runs on the nodes (docs/simple-mode.md, S23)."""
+"""The source for any connector that runs on the nodes (docs/internals/simple-mode.md, S23)."""
 
 from __future__ import annotations
 

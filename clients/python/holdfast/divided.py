@@ -1,4 +1,4 @@
-"""Large lists and maps, which a node stores entry by entry. Their parts are read on demand (docs/protocol.md, 5.13)."""
+"""Large lists and maps, which a node stores entry by entry. Their parts are read on demand (docs/internals/protocol.md, 5.13)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A chain's output for other subtasks (docs/protocol.md, 14.3)."""
+"""A chain's output for other subtasks (docs/internals/protocol.md, 14.3)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The messages about time between an attempt and its node (docs/protocol.md, 15)."""
+"""The messages about time between an attempt and its node (docs/internals/protocol.md, 15)."""
 
 from __future__ import annotations
 

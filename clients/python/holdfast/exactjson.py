@@ -1,4 +1,4 @@
-"""A JSON encoding that restores values exactly (docs/protocol.md, 5.9).
+"""A JSON encoding that restores values exactly (docs/internals/protocol.md, 5.9).
 
 Most values are plain JSON. A text that begins with a space is extended JSON. In extended JSON, an object whose only key begins
 with $ encodes a value that JSON cannot represent, such as {"$tuple":[1,2]}."""

@@ -1,4 +1,5 @@
-"""The operator that implements `final()`. It is also added before append-only sinks (rules U5 and U6 of docs/model/README.md)."""
+"""The operator that implements `final()`. It is also added before append-only sinks
+(rules U5 and U6 of docs/internals/model/README.md)."""
 
 from __future__ import annotations
 

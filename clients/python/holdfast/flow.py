@@ -1,4 +1,4 @@
-"""Where provisional results and their withdrawals go in a job (rules U1, U2 and U6 of docs/model/README.md)."""
+"""Where provisional results and their withdrawals go in a job (rules U1, U2 and U6 of docs/internals/model/README.md)."""
 
 from __future__ import annotations
 

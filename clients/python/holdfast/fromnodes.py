@@ -1,4 +1,4 @@
-"""Records from a source that the nodes read, as they arrive in a chain's inputs (docs/simple-mode.md, S18)."""
+"""Records from a source that the nodes read, as they arrive in a chain's inputs (docs/internals/simple-mode.md, S18)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""The time spent in each operator of a chain, measured by sampling the stack of the chain's thread (docs/protocol.md, 18.3)."""
+"""The time spent in each operator of a chain, measured by sampling the stack of the chain's thread
+(docs/internals/protocol.md, 18.3)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Records that other subtasks have emitted (docs/protocol.md, 14). They replace a source's records as a chain's input."""
+"""Records that other subtasks have emitted (docs/internals/protocol.md, 14). They replace a source's records as a chain's
+input."""
 
 from __future__ import annotations
 

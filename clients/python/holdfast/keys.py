@@ -1,5 +1,5 @@
-"""Keys of streams and of maps. Besides the scalar types of docs/protocol.md, 5.9, keys may be values that Python allows as dict
-keys: dates, enums, UUIDs, tuples and the like. Such keys are stored as strings."""
+"""Keys of streams and of maps. Besides the scalar types of docs/internals/protocol.md, 5.9, keys may be values that Python allows
+as dict keys: dates, enums, UUIDs, tuples and the like. Such keys are stored as strings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The log lines that a process sends to its nodes (docs/protocol.md, 18.6)."""
+"""The log lines that a process sends to its nodes (docs/internals/protocol.md, 18.6)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Migrates state values that were written with an older version of their type (docs/protocol.md, 5.12)."""
+"""Migrates state values that were written with an older version of their type (docs/internals/protocol.md, 5.12)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
-"""Built-in operators that the nodes run for the program (docs/protocol.md, 16.10). This module contains none of the operators'
-logic.
-"""
+"""Built-in operators that the nodes run for the program (docs/internals/protocol.md, 16.10). This module contains none of the
+operators' logic."""
 
 from __future__ import annotations
 

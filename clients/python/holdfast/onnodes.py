@@ -1,4 +1,4 @@
-"""The stream on which a node runs the sources of a program (docs/simple-mode.md, S18)."""
+"""The stream on which a node runs the sources of a program (docs/internals/simple-mode.md, S18)."""
 
 from __future__ import annotations
 

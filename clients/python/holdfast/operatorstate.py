@@ -1,4 +1,5 @@
-"""State that belongs to a subtask instead of a key. Each checkpoint contains all such state (docs/protocol.md, 5.11)."""
+"""State that belongs to a subtask instead of a key. Each checkpoint contains all such state
+(docs/internals/protocol.md, 5.11)."""
 
 from __future__ import annotations
 

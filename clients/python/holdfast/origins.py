@@ -1,4 +1,4 @@
-"""The source records from which the records of a batch derive, and the timestamps (docs/protocol.md, 14.8)."""
+"""The source records from which the records of a batch derive, and the timestamps (docs/internals/protocol.md, 14.8)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Checks that all records of a key come from one partition, as key_by_co_partitioned requires (docs/protocol.md, 4.9)."""
+"""Checks that all records of a key come from one partition, as key_by_co_partitioned requires
+(docs/internals/protocol.md, 4.9)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""How windows and joins withdraw their results, and store provisional inputs separately (rules U1 to U3 of docs/model/README.md).
+"""How windows and joins withdraw their results, and store provisional inputs separately
+(rules U1 to U3 of docs/internals/model/README.md).
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ def ascending(field: Field) -> SortOrder:
 
 
 def sort_field(field: Field, value: Any) -> bytes:
-    """Returns a field of a value in the form that the nodes compare (docs/simple-mode.md, S32)."""
+    """Returns a field of a value in the form that the nodes compare (docs/internals/simple-mode.md, S32)."""
     if callable(field):
         return _encoded(field(value))
     if isinstance(value, Mapping):

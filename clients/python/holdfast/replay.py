@@ -1,4 +1,5 @@
-"""Decides whether a job processes a record copy that `holdfast dead-letters replay` has written (docs/protocol.md, 8.8)."""
+"""Decides whether a job processes a record copy that `holdfast dead-letters replay` has written
+(docs/internals/protocol.md, 8.8)."""
 
 from __future__ import annotations
 

@@ -129,7 +129,7 @@ def _is_plain(value: Any) -> bool:
 
 def to_json(value: Any, *, marks: bool = True) -> bytes:
     """Returns any value in the JSON representation of rows. With `marks`, bytes are marked so that a sink can tell them from text
-    (docs/simple-mode.md, S25).
+    (docs/internals/simple-mode.md, S25).
     """
     if isinstance(value, tuple) and hasattr(value, "_asdict"):
         value = value._asdict()

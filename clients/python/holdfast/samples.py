@@ -1,4 +1,4 @@
-"""Samples of records, for `holdfast peek` (docs/protocol.md, 18.4 and 18.5)."""
+"""Samples of records, for `holdfast peek` (docs/internals/protocol.md, 18.4 and 18.5)."""
 
 from __future__ import annotations
 

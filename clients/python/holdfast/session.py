@@ -1,4 +1,5 @@
-"""Opens the streams of a slot, one after another (docs/protocol.md, 3 and 7). Nothing here runs user code or waits for user code.
+"""Opens the streams of a slot, one after another (docs/internals/protocol.md, 3 and 7). Nothing here runs user code or waits for
+user code.
 """
 
 from __future__ import annotations

@@ -179,9 +179,9 @@ class Lines(Output):
 
 
 class BatchPace:
-    """Limits the size of a batch for other subtasks (docs/protocol.md, 14.3). The limit starts small, doubles when receivers
-    acknowledge a full batch quickly, and halves when receivers are slow. That way, few records queue up before a slow
-    function."""
+    """Limits the size of a batch for other subtasks (docs/internals/protocol.md, 14.3). The limit starts small, doubles when
+    receivers acknowledge a full batch quickly, and halves when receivers are slow. That way, few records queue up before a
+    slow function."""
 
     LEAST, SOON, LATE = 512, 0.1, 0.5  # the smallest limit in bytes; seconds for a quick and for a slow answer
 
@@ -215,7 +215,7 @@ class BatchPace:
 
 
 class Published:
-    """The output of an attempt's sinks that the host publishes (docs/protocol.md, 12)."""
+    """The output of an attempt's sinks that the host publishes (docs/internals/protocol.md, 12)."""
 
     def __init__(self, assign: pb.Assign, window: Window, link: Link, inbox: Inbox) -> None:
         self.ids = {sink.operator_uid: sink.id for sink in assign.sinks}

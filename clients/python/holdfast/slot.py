@@ -1,4 +1,4 @@
-"""A slot stands by, and runs each attempt that it is assigned (docs/protocol.md, 2)."""
+"""A slot stands by, and runs each attempt that it is assigned (docs/internals/protocol.md, 2)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
-"""Derives event-time progress from the timestamps of a source's records, and warns about suspicious timestamps (docs/protocol.md,
-15).
-"""
+"""Derives event-time progress from the timestamps of a source's records, and warns about suspicious timestamps
+(docs/internals/protocol.md, 15)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The marks of provisional and revised results (docs/protocol.md, 16.6)."""
+"""The marks of provisional and revised results (docs/internals/protocol.md, 16.6)."""
 
 from __future__ import annotations
 

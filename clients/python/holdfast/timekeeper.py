@@ -1,4 +1,4 @@
-"""Time in a chain: its watermark, and the timers of its operators (docs/protocol.md, 15).
+"""Time in a chain: its watermark, and the timers of its operators (docs/internals/protocol.md, 15).
 
 The nodes store the timers. This module holds only the timer changes that a node may not have stored yet, and the due timers that
 have not fired. As long as the working copy holds all keys, this module also holds all timers."""

@@ -1,4 +1,4 @@
-"""The encoding of timers as keys of a state (docs/protocol.md, 15.6)."""
+"""The encoding of timers as keys of a state (docs/internals/protocol.md, 15.6)."""
 
 from __future__ import annotations
 

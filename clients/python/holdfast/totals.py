@@ -1,4 +1,4 @@
-"""The counts of an attempt's operators, and their notices for users (docs/protocol.md, 17)."""
+"""The counts of an attempt's operators, and their notices for users (docs/internals/protocol.md, 17)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keeps a record from overtaking the event timers of the same key (rule 15.12 of docs/protocol.md).
+"""Keeps a record from overtaking the event timers of the same key (rule 15.12 of docs/internals/protocol.md).
 
 Records can be far ahead of the watermark. A function that got such a record at once could move or delete a timer that was due
 before the record."""

@@ -1,4 +1,5 @@
-"""The send window: changes that wait to be sent, and frames that are not acknowledged (docs/protocol.md, 5.4 and 5.5)."""
+"""The send window: changes that wait to be sent, and frames that are not acknowledged
+(docs/internals/protocol.md, 5.4 and 5.5)."""
 
 from __future__ import annotations
 

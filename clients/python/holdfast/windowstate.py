@@ -1,5 +1,5 @@
 """The stored windows of a key. One value holds all open windows. The values in those windows are also stored individually if a
-function needs to see each value. All clients use this format (docs/protocol.md, 16)."""
+function needs to see each value. All clients use this format (docs/internals/protocol.md, 16)."""
 
 from __future__ import annotations
 

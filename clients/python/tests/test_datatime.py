@@ -1,4 +1,5 @@
-"""What an attempt and its node tell each other of data time, revisions, tables and totals (docs/protocol.md, 15 to 17)."""
+"""What an attempt and its node tell each other of data time, revisions, tables and totals
+(docs/internals/protocol.md, 15 to 17)."""
 
 import threading
 import time

@@ -14,7 +14,7 @@ from holdfast.workingcopy import DIVIDED, Table, WorkingCopy
 
 
 class Node:
-    """What a node has of the key "k", and how it answers for parts of it (docs/protocol.md, 5.13)."""
+    """What a node has of the key "k", and how it answers for parts of it (docs/internals/protocol.md, 5.13)."""
 
     def __init__(self, descriptor):
         self.copy, self.stored, self.asked = WorkingCopy(1 << 20, False, divides=True), {}, 0

@@ -1,4 +1,4 @@
-"""Records that move between subtasks (docs/protocol.md, 14): the test is the node between them."""
+"""Records that move between subtasks (docs/internals/protocol.md, 14): the test is the node between them."""
 
 import dataclasses
 import queue

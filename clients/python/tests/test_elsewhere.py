@@ -1,4 +1,4 @@
-"""Jobs of several programs (docs/protocol.md, 14.9): the test is the node between them, and the other program."""
+"""Jobs of several programs (docs/internals/protocol.md, 14.9): the test is the node between them, and the other program."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""A co-partitioned job notices that its topic is not partitioned by the key (docs/protocol.md, 4.9)."""
+"""A co-partitioned job notices that its topic is not partitioned by the key (docs/internals/protocol.md, 4.9)."""
 
 import zlib
 

@@ -1,4 +1,4 @@
-"""A few rules of docs/protocol.md, against the test operator as a process."""
+"""A few rules of docs/internals/protocol.md, against the test operator as a process."""
 
 from host import Host, Operator, changes
 

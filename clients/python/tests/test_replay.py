@@ -1,4 +1,4 @@
-"""Copies that a replay has written (docs/protocol.md, 8.8)."""
+"""Copies that a replay has written (docs/internals/protocol.md, 8.8)."""
 
 from pathlib import Path
 

@@ -1,4 +1,5 @@
-"""Watermark strategies and timers, as a program declares them, and what an attempt makes of them (docs/protocol.md, 15)."""
+"""Watermark strategies and timers, as a program declares them, and what an attempt makes of them
+(docs/internals/protocol.md, 15)."""
 
 import asyncio
 import queue

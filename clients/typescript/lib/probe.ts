@@ -1,4 +1,4 @@
-// What an instance reports about its functions (docs/simple-mode.md, "Reports").
+// What an instance reports about its functions (docs/internals/simple-mode.md, "Reports").
 import { inspect } from "node:util"
 import type { FunctionReport, Log, Sample } from "./generated/simple.js"
 import { Registry } from "./metrics.js"

@@ -32,7 +32,7 @@ export function untyped(value: unknown): unknown {
 /** Formats a value as a row. Undefined fields are omitted. */
 export const printRow = (value: unknown): string => print(value, false)
 
-/** Like {@link printRow}, but for sinks: it marks bytes to distinguish them from text (docs/simple-mode.md, S25). */
+/** Like {@link printRow}, but for sinks: it marks bytes to distinguish them from text (docs/internals/simple-mode.md, S25). */
 export const printSinkRow = (value: unknown): string => print(value, true)
 
 function print(value: unknown, marks: boolean): string {

@@ -22,7 +22,7 @@ func TestRubyExample_CountsOnce(t *testing.T) {
 	script := filepath.Join(root, "clients", "conformance", "minimal.rb")
 	text, err := os.ReadFile(script)
 	if n := strings.Count(string(text), "\n"); err != nil || n > 150 {
-		t.Fatalf("docs/simple-mode.md promises at most 150 lines, and it has %d: %v", n, err)
+		t.Fatalf("docs/internals/simple-mode.md promises at most 150 lines, and it has %d: %v", n, err)
 	}
 	if out, err := exec.Command(filepath.Join(root, "integration", "e2e", "languages", "ruby.sh"), stubs).CombinedOutput(); err != nil {
 		t.Fatalf("ruby.sh: %v\n%s", err, out)

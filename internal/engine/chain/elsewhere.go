@@ -49,7 +49,7 @@ func WrapElsewhere(uid, what string, err error) error {
 	return fmt.Errorf("operator %q runs in another program, and the type of its %s cannot be shared with that program: %w", uid, what, err)
 }
 
-// PortableCodec encodes values in the format that the clients of all languages share (docs/protocol.md, 14.9).
+// PortableCodec encodes values in the format that the clients of all languages share (docs/internals/protocol.md, 14.9).
 type PortableCodec[T any] struct {
 	Name  string
 	Codec edgecodec.Codec[T]

@@ -15,7 +15,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// kafkaForNodes is a Kafka source that nodes may read for the program (docs/simple-mode.md, S18).
+// kafkaForNodes is a Kafka source that nodes may read for the program (docs/internals/simple-mode.md, S18).
 type kafkaForNodes interface {
 	// ForNodes describes the source for the nodes. It returns nil if the program reads the source itself.
 	ForNodes() *simplev1.KafkaSource

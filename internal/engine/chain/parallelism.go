@@ -89,7 +89,7 @@ func (g *Graph) HasExchange() bool {
 }
 
 // checkCrossing rejects types that may have to cross an edge between subtasks but cannot be encoded. The nodes decide the chains
-// (docs/exchange.md). checkCrossing only predicts the chains, in order to fail early.
+// (docs/internals/exchange.md). checkCrossing only predicts the chains, in order to fail early.
 func (g *Graph) checkCrossing() error {
 	heads, errs := g.heads(g.isParallel), []error(nil)
 	for _, n := range g.Nodes {

@@ -8,7 +8,7 @@ import (
 )
 
 // This file works out from the graph where results can be provisional, and which operators handle the withdrawals of such results
-// (rules U1 and U6 of docs/model/README.md).
+// (rules U1 and U6 of docs/internals/model/README.md).
 
 // mostLag is the largest lag that an operator's data time can have, in ms. The summed allowed lateness of several operators is
 // capped at this value.

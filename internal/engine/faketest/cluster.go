@@ -37,7 +37,7 @@ type Faults struct {
 // framesInFlight is the window size that the cluster announces to clients.
 const framesInFlight = 3
 
-// Cluster simulates one job with one subtask. Its nodes follow the rules of docs/protocol.md, but break streams at random.
+// Cluster simulates one job with one subtask. Its nodes follow the rules of docs/internals/protocol.md, but break streams at random.
 type Cluster struct {
 	holdfastv1.UnimplementedOperatorServiceServer
 	holdfastv1.UnimplementedJobServiceServer

@@ -17,7 +17,7 @@ import (
 // progressEvery is the minimum time between two progress lines in the log.
 const progressEvery = 5 * time.Second
 
-// endWatch follows a job that is expected to end (docs/simple-mode.md, S28).
+// endWatch follows a job that is expected to end (docs/internals/simple-mode.md, S28).
 type endWatch struct {
 	progress   string
 	progressAt time.Time

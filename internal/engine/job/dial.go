@@ -79,7 +79,7 @@ func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 }
 
 // maxRequest is the size of the largest unary request that the program sends. The size equals a node's default message_bytes
-// (docs/protocol.md, 10), because these calls are made before a Welcome could announce a different limit.
+// (docs/internals/protocol.md, 10), because these calls are made before a Welcome could announce a different limit.
 const maxRequest = 4 << 20
 
 // refuseLarge is a unary interceptor that refuses an oversized request as the node would. The check is needed because the node's

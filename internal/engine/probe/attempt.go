@@ -1,5 +1,5 @@
 // Package probe collects what a program reports about itself: metrics of user code, the time spent in each function, samples of
-// records, and log lines (docs/protocol.md, section 18).
+// records, and log lines (docs/internals/protocol.md, section 18).
 package probe
 
 import (

@@ -1,5 +1,5 @@
 // Package replay decides whether a job accepts the copy of a record that `holdfast dead-letters replay` has written
-// (docs/protocol.md, 8.8).
+// (docs/internals/protocol.md, 8.8).
 package replay
 
 import (

@@ -17,7 +17,7 @@ import (
 // rewritten with each batch, so beyond this size storing the values is cheaper.
 const keyAccumulatorBytes = 1 << 20
 
-// windowAccumulators stores the contents of sliding and count windows as one accumulator per window (docs/simple-mode.md, S21).
+// windowAccumulators stores the contents of sliding and count windows as one accumulator per window (docs/internals/simple-mode.md, S21).
 // Unlike a remoteFold, this type never merges accumulators. New values wait until the operator's queue is empty. A single call to
 // the program then adds each value to all windows that contain the value.
 //

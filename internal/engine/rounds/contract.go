@@ -158,7 +158,7 @@ type Window struct {
 
 // Accumulators describes windows that keep one accumulator each, which is never merged with another.
 type Accumulators struct {
-	// Add adds values to accumulators, as described in rule S21 of docs/simple-mode.md.
+	// Add adds values to accumulators, as described in rule S21 of docs/internals/simple-mode.md.
 	Add *Function
 	// Kind says what the accumulators compute, and Type how they are encoded.
 	Kind, Type string

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// remoteFold stores the contents of windows whose accumulators are computed by a function of the program (docs/simple-mode.md,
+// remoteFold stores the contents of windows whose accumulators are computed by a function of the program (docs/internals/simple-mode.md,
 // S15). New values wait until the operator's queue is empty. Then a single call adds each value to all slices and sessions that
 // contain it.
 //

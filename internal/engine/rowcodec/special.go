@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// appendMarked appends bytes in base64, with the escape that lets a sink distinguish bytes from text (docs/simple-mode.md, S25).
+// appendMarked appends bytes in base64, with the escape that lets a sink distinguish bytes from text (docs/internals/simple-mode.md, S25).
 func appendMarked(dst, b []byte) []byte {
 	const hexDigits = "0123456789abcdef"
 	if b == nil {

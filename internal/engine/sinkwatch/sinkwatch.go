@@ -1,5 +1,5 @@
 // Package sinkwatch decides from the descriptions of a bounded job whether the program should keep waiting for the job's output,
-// and whether a sink has stopped (docs/simple-mode.md, S28).
+// and whether a sink has stopped (docs/internals/simple-mode.md, S28).
 package sinkwatch
 
 import (

@@ -4,7 +4,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// `limits` holds the limits defined in docs/protocol.md, section 10.
+// `limits` holds the limits defined in docs/internals/protocol.md, section 10.
 type limits struct {
 	message, key, value  int
 	flush, inFlightBytes int

@@ -27,7 +27,7 @@ const (
 	exitRefused = 78
 )
 
-// RunSources asks a node to run the sources of a plan (docs/simple-mode.md, S18), and moves to the next node when a node fails.
+// RunSources asks a node to run the sources of a plan (docs/internals/simple-mode.md, S18), and moves to the next node when a node fails.
 // RunSources returns when ctx ends or the job no longer needs the sources. It uses only the Dial, Addresses, ProcessID and Logger
 // fields of cfg. `answer` is called concurrently, once for each call from the node.
 //

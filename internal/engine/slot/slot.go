@@ -1,5 +1,5 @@
 // Package slot implements the client side of one stream of OperatorService.Run. A slot opens the stream, keeps it alive, runs at
-// most one attempt of a subtask on that stream, and resumes that attempt when the stream breaks. docs/protocol.md is the
+// most one attempt of a subtask on that stream, and resumes that attempt when the stream breaks. docs/internals/protocol.md is the
 // specification, and comments cite its rules by number.
 //
 // A slot has four goroutines. One owns the attempt and runs user code, one opens and reads streams, one sends heartbeats, and one

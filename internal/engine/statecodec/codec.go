@@ -1,4 +1,4 @@
-// Package statecodec converts state values and stream keys to and from the encoding specified in docs/protocol.md, 5.9.
+// Package statecodec converts state values and stream keys to and from the encoding specified in docs/internals/protocol.md, 5.9.
 package statecodec
 
 import (
@@ -16,7 +16,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Codec encodes values of type T as docs/protocol.md 5.9 specifies. Decode must not keep its input. Decode returns a new value each
+// Codec encodes values of type T as docs/internals/protocol.md 5.9 specifies. Decode must not keep its input. Decode returns a new value each
 // time, so a caller that modifies the value does not change the state.
 type Codec[T any] struct {
 	// Name is the type in the state's descriptor.

@@ -26,7 +26,7 @@ type visit struct {
 
 type tree map[string]tree
 
-// golden checks the bytes of docs/protocol.md 5.9 and the way back.
+// golden checks the bytes of docs/internals/protocol.md 5.9 and the way back.
 func golden[T any](t *testing.T, name string, v T, want string) {
 	t.Helper()
 	c, err := New[T]()

@@ -6,7 +6,7 @@ import (
 	"reflect"
 )
 
-// KeyEncoder returns the encoder for keys (docs/protocol.md 5.9). It does not allocate for the common key types.
+// KeyEncoder returns the encoder for keys (docs/internals/protocol.md 5.9). It does not allocate for the common key types.
 func KeyEncoder[K any]() func(dst []byte, key K) []byte {
 	var f any
 	switch any(*new(K)).(type) {

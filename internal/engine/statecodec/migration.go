@@ -29,7 +29,7 @@ func MigrateFrom[Old, T any](version uint32, convert func(old Old) (T, error)) M
 }
 
 // Versioned is like New for a type with a version. If there are migrations, each stored value starts with its version
-// (docs/protocol.md, 5.12).
+// (docs/internals/protocol.md, 5.12).
 func Versioned[T any](version uint32, migrations []Migration[T]) (Codec[T], error) {
 	plain, err := New[T]()
 	if err != nil || len(migrations) == 0 {

@@ -81,7 +81,7 @@ type Frame struct {
 	Taken int
 }
 
-// opOverheadBytes is the overhead of an operation in a flush, in addition to its key and value (docs/protocol.md, section 10).
+// opOverheadBytes is the overhead of an operation in a flush, in addition to its key and value (docs/internals/protocol.md, section 10).
 const opOverheadBytes = 6
 
 // NextFrame builds the frame with number seq from unflushed changes. The frame holds at least one change, and otherwise at most

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A list or map that has outgrown one value is divided (docs/protocol.md, 5.13). The host then reports that the value is divided
+// A list or map that has outgrown one value is divided (docs/internals/protocol.md, 5.13). The host then reports that the value is divided
 // instead of sending the value. The entry holds the pending operations and, for a map, the cells that were read or changed.
 
 // Part is a part of a divided list or map that the next Get asks for.

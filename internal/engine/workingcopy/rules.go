@@ -84,7 +84,7 @@ func (e Entry) Want() {
 // might not include the changes.
 func (s *Store) Waiting() bool { return len(s.wants) > 0 || len(s.parts) > 0 }
 
-// SetTime sets the store's estimate of the host's clock (docs/protocol.md, 5.10).
+// SetTime sets the store's estimate of the host's clock (docs/internals/protocol.md, 5.10).
 func (s *Store) SetTime(hostMs int64) {
 	if hostMs > 0 {
 		s.hostMs, s.hostAt = hostMs, time.Now()

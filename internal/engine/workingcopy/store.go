@@ -1,6 +1,6 @@
 // Package workingcopy holds the keyed state that a worker has in memory. It tracks the values fetched from the host, the local
 // changes, and which of those changes the host has made durable. It does no I/O: it turns missing keys into Get sections and
-// changes into Flush sections (docs/protocol.md, 5 and 6).
+// changes into Flush sections (docs/internals/protocol.md, 5 and 6).
 //
 // Nothing here is safe for concurrent use: one goroutine owns a store.
 package workingcopy

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The key of a timer consists of timerMagic, the time, the length of the record key, that key, and a name (docs/protocol.md, 15.6).
+// The key of a timer consists of timerMagic, the time, the length of the record key, that key, and a name (docs/internals/protocol.md, 15.6).
 const (
 	timerMagic  = "\xff\xfeHFT\xcb\x2e\x91"
 	timerLength = len(timerMagic) + 8

@@ -1272,7 +1272,7 @@ const (
 	// Process nothing until the checkpoint is decided: the job ends with it, or continues if it is aborted.
 	BarrierThen_BARRIER_THEN_SUSPEND BarrierThen = 2
 	// Like SUSPEND, but event time first advances to its end, so that all event-time timers and windows fire before the
-	// client seals its state (docs/protocol.md, 15.4).
+	// client seals its state (docs/internals/protocol.md, 15.4).
 	BarrierThen_BARRIER_THEN_DRAIN BarrierThen = 3
 )
 
@@ -1461,7 +1461,7 @@ type Operator struct {
 	// also the state $data-time.
 	Definition *OperatorDefinition `protobuf:"bytes,70,opt,name=definition,proto3" json:"definition,omitempty"`
 	// Set for a built-in operator that the nodes run on behalf of a program that uses the full protocol
-	// (docs/protocol.md, 16.10). The node that takes the submission adds the operator's states, and completes its
+	// (docs/internals/protocol.md, 16.10). The node that takes the submission adds the operator's states, and completes its
 	// definition. From cluster version 11 on.
 	BuiltIn       *BuiltIn `protobuf:"bytes,71,opt,name=built_in,json=builtIn,proto3" json:"built_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1610,7 +1610,7 @@ func (x *Operator) GetBuiltIn() *BuiltIn {
 	return nil
 }
 
-// BuiltIn names a built-in operator that the nodes run. docs/simple-mode.md lists the operators and their properties.
+// BuiltIn names a built-in operator that the nodes run. docs/internals/simple-mode.md lists the operators and their properties.
 type BuiltIn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1664,7 +1664,7 @@ func (x *BuiltIn) GetProperties() map[string]string {
 }
 
 // OperatorDefinition describes a window or a join. A new version of a program takes over the state of the operator only if the two
-// definitions agree (docs/protocol.md, section 16).
+// definitions agree (docs/internals/protocol.md, section 16).
 type OperatorDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  OperatorKind           `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.OperatorKind" json:"kind,omitempty"`
@@ -1683,7 +1683,7 @@ type OperatorDefinition struct {
 	LeftOuter bool `protobuf:"varint,9,opt,name=left_outer,json=leftOuter,proto3" json:"left_outer,omitempty"`
 	// The states in which each value is wrapped in a list of one element, as Python stores values without a declared type.
 	WrappedStates []string `protobuf:"bytes,10,rep,name=wrapped_states,json=wrappedStates,proto3" json:"wrapped_states,omitempty"`
-	// The client withdraws provisional results (docs/protocol.md, 16.6). It also keeps the operator's content until data time has passed
+	// The client withdraws provisional results (docs/internals/protocol.md, 16.6). It also keeps the operator's content until data time has passed
 	// it, even with a late output and at the end of time (15.11). Clusters before version 11 leave out this and the next field.
 	Withdraws bool `protobuf:"varint,30,opt,name=withdraws,proto3" json:"withdraws,omitempty"`
 	// How far the operator's data time lags behind its subtask's data time, because upstream windows allow lateness.
@@ -2108,7 +2108,7 @@ func (x *OperatorTotals) GetWithdrawn() uint64 {
 // Notice is something that the user should know about the results of an operator.
 type Notice struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The kind of notice, such as late, failed or timestamps-ahead (docs/protocol.md, section 17). At most 32 characters.
+	// The kind of notice, such as late, failed or timestamps-ahead (docs/internals/protocol.md, section 17). At most 32 characters.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The text for the user. At most 512 bytes are kept.
 	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
@@ -2466,7 +2466,7 @@ type StateDescriptor struct {
 	// For a map: the type of its keys. `type` is then the type of its values.
 	MapKeyType string `protobuf:"bytes,6,opt,name=map_key_type,json=mapKeyType,proto3" json:"map_key_type,omitempty"`
 	// Older versions of the type that the program converts when it reads them. If there are any, each value is prefixed
-	// with the version of its type (docs/protocol.md, 5.12).
+	// with the version of its type (docs/internals/protocol.md, 5.12).
 	Migrates []*MigratedType `protobuf:"bytes,7,rep,name=migrates,proto3" json:"migrates,omitempty"`
 	// Set if an earlier release of the client wrote this state and the program converts it. The cluster omits the state
 	// from the job, unless the job or the snapshot that the job continues from already contains the state.
@@ -2980,7 +2980,7 @@ type SinkSpec struct {
 	DeliveryGuarantee DeliveryGuarantee `protobuf:"varint,3,opt,name=delivery_guarantee,json=deliveryGuarantee,proto3,enum=holdfast.v1.DeliveryGuarantee" json:"delivery_guarantee,omitempty"`
 	// The sink's properties, used for display and to distinguish jobs. They must not contain secrets. With EXACTLY_ONCE
 	// they configure the producer on the host, using Kafka's names; the host resolves values of the form ${env:NAME} or
-	// ${file:PATH} (docs/exactly-once.md).
+	// ${file:PATH} (docs/internals/exactly-once.md).
 	Properties map[string]string `protobuf:"bytes,4,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Set if the topics belong to this job alone. With EXACTLY_ONCE, the topics that the job created are deleted together
 	// with the job's state. From cluster version 6 on.
@@ -5270,7 +5270,7 @@ func (x *ReplicationSlot) GetProblem() string {
 }
 
 // Reading is one pass of a job over its Kafka topics. A new one begins wherever the job may read records again: at a start without state,
-// a restore, or a seek. Dead letters and their copies name their reading, so that no record counts twice (docs/protocol.md, 8.8).
+// a restore, or a seek. Dead letters and their copies name their reading, so that no record counts twice (docs/internals/protocol.md, 8.8).
 type Reading struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`

@@ -1107,7 +1107,7 @@ type OperatorStateContent struct {
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	// The state's descriptor when the snapshot was taken.
 	State *OperatorStateDescriptor `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	// The state's content: a list or, for BROADCAST, a map. It is encoded as in docs/protocol.md.
+	// The state's content: a list or, for BROADCAST, a map. It is encoded as in docs/internals/protocol.md.
 	Content       []byte `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

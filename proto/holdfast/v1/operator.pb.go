@@ -37,7 +37,7 @@ const (
 	FlushOp_FLUSH_OP_MIN FlushOp = 4
 	FlushOp_FLUSH_OP_MAX FlushOp = 5
 	// Appends to a list. The operand holds the elements, each with its length. If the key is absent, they become its
-	// value. For a value that is sent in pieces, the operand is the next piece (docs/protocol.md, 5.14).
+	// value. For a value that is sent in pieces, the operand is the next piece (docs/internals/protocol.md, 5.14).
 	FlushOp_FLUSH_OP_APPEND FlushOp = 6
 	// Puts entries into a map. The operand holds each entry's key and value, with their lengths.
 	FlushOp_FLUSH_OP_MAP_PUT FlushOp = 7
@@ -1270,7 +1270,7 @@ type SplitsFound struct {
 	RequestId uint64 `protobuf:"varint,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Set if the client supports DiscoverSplits.sought, and each start_offset is the offset that the seek asked for.
 	Sought bool `protobuf:"varint,5,opt,name=sought,proto3" json:"sought,omitempty"`
-	// The managed topics that the client created while it looked for the splits (docs/protocol.md, 4.12).
+	// The managed topics that the client created while it looked for the splits (docs/internals/protocol.md, 4.12).
 	CreatedTopics []*CreatedTopic `protobuf:"bytes,6,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1564,7 +1564,7 @@ type Heartbeat struct {
 	Source *SourceProgress `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	// If Assign.report_records is set: the record that the attempt will process once this heartbeat is echoed.
 	InHand *RecordPlace `protobuf:"bytes,3,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
-	// The samples that no earlier heartbeat has carried (docs/protocol.md, section 18).
+	// The samples that no earlier heartbeat has carried (docs/internals/protocol.md, section 18).
 	Samples       []*RecordSample `protobuf:"bytes,80,rep,name=samples,proto3" json:"samples,omitempty"`
 	LogLines      []*LogLine      `protobuf:"bytes,81,rep,name=log_lines,json=logLines,proto3" json:"log_lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1785,9 +1785,9 @@ type SourceProgress struct {
 	Times *TaskTimes `protobuf:"bytes,5,opt,name=times,proto3" json:"times,omitempty"`
 	// Records that came too late for their windows and joins since the attempt began.
 	LateRecords uint64 `protobuf:"varint,30,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
-	// The totals of the chain's operators since the attempt began (docs/protocol.md, section 17).
+	// The totals of the chain's operators since the attempt began (docs/internals/protocol.md, section 17).
 	Totals []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
-	// The time spent in each function of the chain (docs/protocol.md, section 18).
+	// The time spent in each function of the chain (docs/internals/protocol.md, section 18).
 	Functions []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
 	Metrics   []*Metric       `protobuf:"bytes,81,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	// Set if some user metrics were omitted because they exceed the limits.
@@ -2066,14 +2066,14 @@ type Assign struct {
 	Inputs []*EdgeId `protobuf:"bytes,21,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	// Edges on which output of the chain goes to other subtasks.
 	Outputs []*EdgeId `protobuf:"bytes,22,rep,name=outputs,proto3" json:"outputs,omitempty"`
-	// The maximum size of a value that is sent in pieces (docs/protocol.md, 5.14). 0 means that pieces are not allowed.
+	// The maximum size of a value that is sent in pieces (docs/internals/protocol.md, 5.14). 0 means that pieces are not allowed.
 	PiecedValueBytes uint32 `protobuf:"varint,30,opt,name=pieced_value_bytes,json=piecedValueBytes,proto3" json:"pieced_value_bytes,omitempty"`
 	// The job uses event time: sources send SourceTimes, and the host sends Watermark.
 	EventTime bool `protobuf:"varint,31,opt,name=event_time,json=eventTime,proto3" json:"event_time,omitempty"`
 	// The key types of the operators whose keyed state is restored. Keys of another type would not find that state
-	// (docs/protocol.md, 4.11).
+	// (docs/internals/protocol.md, 4.11).
 	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// The host sends Watermark.data_time_ms and Watermark.tables_loading (docs/protocol.md, 15.9 and 15.10).
+	// The host sends Watermark.data_time_ms and Watermark.tables_loading (docs/internals/protocol.md, 15.9 and 15.10).
 	DataTime bool `protobuf:"varint,70,opt,name=data_time,json=dataTime,proto3" json:"data_time,omitempty"`
 	// JobSpec.strict_time.
 	StrictTime bool `protobuf:"varint,71,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
@@ -2088,7 +2088,7 @@ type Assign struct {
 	// Set if the source's records are the rows of a table, in which later rows replace earlier ones. A file source then
 	// reads all its files in one subtask.
 	ReadsInOrder bool `protobuf:"varint,75,opt,name=reads_in_order,json=readsInOrder,proto3" json:"reads_in_order,omitempty"`
-	// The job's passes over its Kafka topics, as in JobDescription (docs/protocol.md, 8.8).
+	// The job's passes over its Kafka topics, as in JobDescription (docs/internals/protocol.md, 8.8).
 	Readings []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
 	// Set if OperatorDefinition.withdraws is set for the job's windows and joins.
 	Withdrawals bool `protobuf:"varint,80,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
@@ -3145,7 +3145,7 @@ func (x *Values) GetTimeMs() int64 {
 type ValueSection struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	StateId uint32                 `protobuf:"varint,1,opt,name=state_id,json=stateId,proto3" json:"state_id,omitempty"`
-	// One byte for each key: 1 if found, 0 if absent, and 2 for a list or map that is read by entry (docs/protocol.md,
+	// One byte for each key: 1 if found, 0 if absent, and 2 for a list or map that is read by entry (docs/internals/protocol.md,
 	// 5.13).
 	Found []byte `protobuf:"bytes,2,opt,name=found,proto3" json:"found,omitempty"`
 	// The length of each value in bytes, in order. 0 for an absent value.
@@ -3234,7 +3234,7 @@ func (x *ValueSection) GetTimers() *Timers {
 // Timers holds timers in columns, ordered by time.
 type Timers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The length of each timer in bytes, in order (docs/protocol.md, 15.6).
+	// The length of each timer in bytes, in order (docs/internals/protocol.md, 15.6).
 	Lengths []uint32 `protobuf:"varint,1,rep,packed,name=lengths,proto3" json:"lengths,omitempty"`
 	Timers  []byte   `protobuf:"bytes,2,opt,name=timers,proto3" json:"timers,omitempty"`
 	// For a co-partitioned subtask, the key group of each timer.
@@ -3821,9 +3821,9 @@ type Origin struct {
 	Topic       string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
 	Partition   uint32 `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
 	Offset      int64  `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
-	// The records come from a revised result of a window (docs/protocol.md, 16.5).
+	// The records come from a revised result of a window (docs/internals/protocol.md, 16.5).
 	Revision bool `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Marks a provisional result, or its withdrawal (docs/protocol.md, 16.6). Nodes pass it on unchanged.
+	// Marks a provisional result, or its withdrawal (docs/internals/protocol.md, 16.6). Nodes pass it on unchanged.
 	Stamp []byte `protobuf:"bytes,6,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	// The records are withdrawals, and have no value. Unless the edge is FORWARD, a withdrawal without a key goes to
 	// every subtask.
@@ -4228,7 +4228,7 @@ type BarrierPassed struct {
 	InputSeq    uint64 `protobuf:"varint,3,opt,name=input_seq,json=inputSeq,proto3" json:"input_seq,omitempty"`
 	InputRecord uint32 `protobuf:"varint,4,opt,name=input_record,json=inputRecord,proto3" json:"input_record,omitempty"`
 	// The time of the latest window or join timer that fired because the watermark reached the end of time
-	// (docs/protocol.md, 15.11).
+	// (docs/internals/protocol.md, 15.11).
 	EndedThroughMs *int64 `protobuf:"zigzag64,10,opt,name=ended_through_ms,json=endedThroughMs,proto3,oneof" json:"ended_through_ms,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -4311,9 +4311,9 @@ type CheckpointReady struct {
 	OperatorStates []*OperatorState `protobuf:"bytes,5,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
 	// Set if the subtask cannot take part in the checkpoint, which is then aborted with this reason.
 	Declined *Error `protobuf:"bytes,6,opt,name=declined,proto3" json:"declined,omitempty"`
-	// For operators with keyed state: the type that the keys had until the state was sealed (docs/protocol.md, 6.12).
+	// For operators with keyed state: the type that the keys had until the state was sealed (docs/internals/protocol.md, 6.12).
 	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// The totals of the chain's operators, from the start of the attempt until the state was sealed (docs/protocol.md,
+	// The totals of the chain's operators, from the start of the attempt until the state was sealed (docs/internals/protocol.md,
 	// section 17).
 	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4411,7 +4411,7 @@ type CheckpointComplete struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// The ids of the topics that the job created. A client deletes records only from these topics (docs/protocol.md,
+	// The ids of the topics that the job created. A client deletes records only from these topics (docs/internals/protocol.md,
 	// 4.12).
 	CreatedTopicIds [][]byte `protobuf:"bytes,3,rep,name=created_topic_ids,json=createdTopicIds,proto3" json:"created_topic_ids,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -4944,7 +4944,7 @@ type Finished struct {
 	Positions []*Position `protobuf:"bytes,3,rep,name=positions,proto3" json:"positions,omitempty"`
 	// The final content of each operator state of the chain.
 	OperatorStates []*OperatorState `protobuf:"bytes,4,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	// The totals of the chain's operators since the attempt began (docs/protocol.md, section 17).
+	// The totals of the chain's operators since the attempt began (docs/internals/protocol.md, section 17).
 	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5207,7 +5207,7 @@ type Watermark struct {
 	// The head of the chain is an as-of join, and no more records will come for its table in this attempt.
 	TablesEnded bool `protobuf:"varint,8,opt,name=tables_ended,json=tablesEnded,proto3" json:"tables_ended,omitempty"`
 	// Set if the subtask's state is near its size limit, so the client should stop storing further provisional inputs
-	// separately (docs/protocol.md, 16.8).
+	// separately (docs/internals/protocol.md, 16.8).
 	StateNearLimit bool `protobuf:"varint,20,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

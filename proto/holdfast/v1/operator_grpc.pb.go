@@ -26,7 +26,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// OperatorService is what an operator process talks to. docs/protocol.md is
+// OperatorService is what an operator process talks to. docs/internals/protocol.md is
 // its specification; this file is its syntax.
 type OperatorServiceClient interface {
 	// Run opens the stream of one slot. The stream runs at most one subtask at a time.
@@ -58,7 +58,7 @@ type OperatorService_RunClient = grpc.BidiStreamingClient[OperatorMessage, HostM
 // All implementations must embed UnimplementedOperatorServiceServer
 // for forward compatibility.
 //
-// OperatorService is what an operator process talks to. docs/protocol.md is
+// OperatorService is what an operator process talks to. docs/internals/protocol.md is
 // its specification; this file is its syntax.
 type OperatorServiceServer interface {
 	// Run opens the stream of one slot. The stream runs at most one subtask at a time.

@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
 
-/** The addresses of the nodes and the settings for connecting to them, as in rule 1.1 of docs/protocol.md. */
+/** The addresses of the nodes and the settings for connecting to them, as in rule 1.1 of docs/internals/protocol.md. */
 final class Endpoint {
     private static final String TLS = "HOLDFAST_TLS_";
     /**

@@ -32,7 +32,7 @@ final class Json {
             .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS, SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
             .addModules(new JavaTimeModule(), new SimpleModule().setSerializerModifier(new WithoutComparators()))
             .build();
-    /** The prefix of a value in the {@link Exact} encoding. The space marks extended JSON (docs/protocol.md, 5.9). */
+    /** The prefix of a value in the {@link Exact} encoding. The space marks extended JSON (docs/internals/protocol.md, 5.9). */
     private static final byte[] MARK = " {\"$java\":".getBytes(UTF_8);
 
     /** Refuses a collection with a comparator, which would come back in another order. */

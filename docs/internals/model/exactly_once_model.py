@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # Licensed under the Apache License, Version 2.0; see LICENSE.
-"""Explicit-state model of exactly-once output into Kafka (docs/exactly-once.md).
+"""Explicit-state model of exactly-once output into Kafka (docs/internals/exactly-once.md).
 
   python3 exactly_once_model.py                  the small configurations and mutations (a minute)
   python3 exactly_once_model.py --full           all of them
@@ -10,7 +10,7 @@
 
 The exit code is 0 if every configuration holds and every mutation is caught (or is one that is documented as
 harmless), 1 if not. The search is breadth-first, so the first trace found is a shortest one. README.md has the
-results; numbers such as E8 are those of docs/exactly-once.md. Standard library only.
+results; numbers such as E8 are those of docs/internals/exactly-once.md. Standard library only.
 """
 import sys
 
