@@ -107,6 +107,13 @@ func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration,
 	}
 }
 
+// EnableExactlyOnce makes the job exactly-once from end to end; it sets pipeline.exactly-once. The job takes a checkpoint every
+// second, Kafka sources start at the earliest offsets, and Kafka sinks write exactly once. Call it at any time before Execute.
+//
+// These are defaults: an interval, a start or a guarantee that the program sets stays. The job's first log lines say what each sink
+// guarantees.
+func (e *StreamExecutionEnvironment) EnableExactlyOnce() { e.job.ExactlyOnce = true }
+
 // SetCheckpointTimeout sets how long a checkpoint may take before it is aborted. The default is 10 minutes.
 func (e *StreamExecutionEnvironment) SetCheckpointTimeout(d time.Duration) {
 	if d < time.Millisecond {

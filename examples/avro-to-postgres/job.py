@@ -17,13 +17,13 @@ class Order:
 
 source = hf.KafkaSource(
     "orders",
-    {"bootstrap.servers": environ["KAFKA"], "auto.offset.reset": "earliest"},
+    {"bootstrap.servers": environ["KAFKA"]},
     format=hf.Registry(environ["REGISTRY"]),
     bounded=hf.KafkaOffsetsInitializer.latest(),  # without this, the job keeps reading
 )
 table = hf.PostgresSink(environ["DATABASE"], "orders", key="id", password="${env:HOLDFAST_SECRET_PG}")
 
-env = hf.StreamExecutionEnvironment()
+env = hf.StreamExecutionEnvironment().enable_exactly_once()
 orders = env.from_source(source, Order, uid="orders")
 orders.filter(lambda order: order.status != "draft").sink_to(table, uid="table")
 env.execute("avro-to-postgres")

@@ -22,7 +22,7 @@ type order struct {
 func isPlaced(o order) (bool, error) { return o.Status != "draft", nil }
 
 func main() {
-	properties := kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA"), "auto.offset.reset": "earliest"}
+	properties := kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}
 	source := kafka.NewSource("orders", properties).
 		WithFormat(format.Registry(os.Getenv("REGISTRY"))).
 		WithBounded(kafka.Latest()) // without this, the job keeps reading
@@ -31,6 +31,7 @@ func main() {
 		WithPassword("${env:HOLDFAST_SECRET_PG}")
 
 	env := holdfast.GetExecutionEnvironment()
+	env.EnableExactlyOnce()
 	orders := holdfast.FromSource(env, "orders", source, holdfast.FromRow[order])
 	placed := holdfast.Filter(orders, "placed", holdfast.FilterOf(isPlaced))
 	holdfast.SinkTo(placed, "table", table, holdfast.ToRow[order])

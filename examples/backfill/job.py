@@ -20,11 +20,11 @@ def daily(shop: str, window: hf.TimeWindow, cents: int) -> str:
     return f"{window.start_time.date()} {shop}: {cents}"
 
 
-kafka = {"bootstrap.servers": environ["KAFKA"], "auto.offset.reset": "earliest"}
+kafka = {"bootstrap.servers": environ["KAFKA"]}
 topic = hf.KafkaSource("orders", kafka, format=hf.Json(), event_time="at")
 archive = hf.FileSource("archive", hf.Csv(), event_time="at")
 
-env = hf.StreamExecutionEnvironment().enable_strict_time()
+env = hf.StreamExecutionEnvironment().enable_exactly_once().enable_strict_time()
 old = env.from_source(archive, Order, uid="archive").filter(lambda order: order.at < CUTOVER)
 live = env.from_source(topic, Order, uid="topic").filter(lambda order: order.at >= CUTOVER)
 old.union(live).key_by(lambda order: order.shop).process(daily, uid="daily").print()

@@ -28,11 +28,12 @@ func describe(day holdfast.WindowResult[string, int64]) (string, error) {
 }
 
 func main() {
-	properties := kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA"), "auto.offset.reset": "earliest"}
+	properties := kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}
 	topic := kafka.NewSource("orders", properties).WithFormat(format.JSON().With("event-time", "at"))
 	archive := filesystem.NewSource("archive", format.CSV()).WithEventTime("at")
 
 	env := holdfast.GetExecutionEnvironment()
+	env.EnableExactlyOnce()
 	env.EnableStrictTime()
 	old := holdfast.FromSource(env, "archive", archive, holdfast.FromRow[order])
 	live := holdfast.FromSource(env, "topic", topic, holdfast.FromRow[order])

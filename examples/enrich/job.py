@@ -24,9 +24,8 @@ def enrich(order: Order, customer: Customer | None) -> str:
     return f"{order.id}: {customer.name} ({customer.tier})"
 
 
-env = hf.StreamExecutionEnvironment()
-env.enable_checkpointing(1000)
-kafka = {"bootstrap.servers": environ["KAFKA"], "auto.offset.reset": "earliest"}
+env = hf.StreamExecutionEnvironment().enable_exactly_once()
+kafka = {"bootstrap.servers": environ["KAFKA"]}
 orders = env.from_source(hf.KafkaSource("orders", kafka), hf.JsonDeserializationSchema(Order), uid="orders")
 debezium = hf.KafkaSource("customers", kafka, format=hf.Debezium())
 customers = env.from_source(debezium, hf.Change[Customer], uid="customers")

@@ -4,7 +4,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"time"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/format"
@@ -30,8 +29,8 @@ func enrich(o order, c *customer) (string, error) {
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableCheckpointing(time.Second)
-	properties := kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA"), "auto.offset.reset": "earliest"}
+	env.EnableExactlyOnce()
+	properties := kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}
 
 	debezium := kafka.NewSource("customers", properties).WithFormat(format.Debezium(format.JSON()))
 	changes := holdfast.FromSource(env, "customers", debezium, holdfast.FromRow[holdfast.Change[customer]])

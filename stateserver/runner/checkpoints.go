@@ -16,7 +16,8 @@ const impliedInterval = "10 s"
 // records and state at a failure. Holdfast enables checkpoints for such a job instead.
 func configure(from config.Sources, plan *simplev1.Plan, log *slog.Logger) *config.Result {
 	given := config.Load(from)
-	if given.Config.Job.Checkpointing.Interval > 0 || len(given.Problems) > 0 || !slices.ContainsFunc(plan.GetSteps(), needsCheckpoints) {
+	hasInterval := given.Config.Job.Checkpointing.Interval > 0 || given.Config.Job.ExactlyOnce
+	if hasInterval || len(given.Problems) > 0 || !slices.ContainsFunc(plan.GetSteps(), needsCheckpoints) {
 		return given
 	}
 	log.Warn("the job has operator state or an at-least-once sink, which need checkpoints, so it takes one every " + impliedInterval +

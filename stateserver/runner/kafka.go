@@ -55,6 +55,9 @@ var guarantees = map[string]sink.DeliveryGuarantee{"": sink.None, "none": sink.N
 // has no format, or if the publisher applies the format.
 func (b *planner) kafkaSink(k *simplev1.KafkaSink) (sink.Sink, connector.Encode, error) {
 	guarantee, known := guarantees[k.GetGuarantee()]
+	if k.GetGuarantee() == "" && b.env.ExactlyOnce { // decided here, because the node resolves the secrets of other sinks at once
+		guarantee = sink.ExactlyOnce
+	}
 	topics := k.GetTopics()
 	switch {
 	case !known:

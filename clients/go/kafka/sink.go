@@ -18,13 +18,14 @@ type Sink struct {
 	topics     []string // the first is the default for records that name no topic
 	properties Properties
 	guarantee  sink.DeliveryGuarantee
+	chosen     bool // set if the program has chosen the guarantee
 	sizes      *learnedSizes
 	weak       *sync.Once // logs once that the program's acks setting is overridden
 	token      TokenFunc  // nil if the properties say where tokens come from
 }
 
 // NewSink returns a sink that writes to the given topic, unless a record names another topic. The default guarantee is sink.None,
-// as in Flink. Execute reports invalid properties.
+// as in Flink, and sink.ExactlyOnce in an exactly-once job. Execute reports invalid properties.
 //
 // The properties are librdkafka's producer properties, whichever [Engine] is used. Two defaults follow Kafka's Java client
 // instead: enable.idempotence is true if acks allows it, so that retries neither reorder nor duplicate records, and partitioner is
@@ -40,8 +41,16 @@ func NewSink(topic string, properties Properties) *Sink {
 // WithDeliveryGuarantee returns a copy of the sink with the given delivery guarantee.
 func (s *Sink) WithDeliveryGuarantee(g sink.DeliveryGuarantee) *Sink {
 	c := *s
-	c.guarantee = g
+	c.guarantee, c.chosen = g, true
 	return &c
+}
+
+// ForExactlyOnce returns the sink with sink.ExactlyOnce as its default guarantee. An exactly-once job calls ForExactlyOnce.
+func (s *Sink) ForExactlyOnce() sink.Sink {
+	if s.chosen {
+		return s
+	}
+	return s.WithDeliveryGuarantee(sink.ExactlyOnce)
 }
 
 // WithTopics returns a copy of the sink whose records may also name the given topics. Only sink.ExactlyOnce requires this, because

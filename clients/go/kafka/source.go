@@ -72,7 +72,8 @@ func (s *Source) longestQuestion() time.Duration {
 const defaultDiscovery = 30 * time.Second
 
 // NewSource returns a source that reads a topic. It starts at the group's committed offsets or, if there are none, where
-// auto.offset.reset says. isolation.level is read_committed by default. Execute reports invalid properties.
+// auto.offset.reset says: by default at the end, and in an exactly-once job at the earliest offsets. isolation.level is
+// read_committed by default. Execute reports invalid properties.
 //
 // A job without checkpoints commits no offsets, so every process that takes over starts again from the same starting point. In such
 // a job, leave out group.id unless the group has offsets to start from.
@@ -169,6 +170,16 @@ func (s *Source) startingOffsets() (OffsetsInitializer, error) {
 func (s *Source) AsTable() source.Source {
 	c := *s
 	c.table = true
+	return &c
+}
+
+// ForExactlyOnce returns the source with earliest as the default of auto.offset.reset. An exactly-once job calls ForExactlyOnce.
+func (s *Source) ForExactlyOnce() source.Source {
+	if s.resets || s.starting != nil {
+		return s
+	}
+	c := *s
+	c.properties = s.properties.with(Properties{"auto.offset.reset": string(ResetEarliest)})
 	return &c
 }
 

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from holdfast import (
-    DeliveryGuarantee,
     JsonDeserializationSchema,
     JsonSerializationSchema,
     KafkaSink,
@@ -42,8 +41,8 @@ def add_up(order: Order, total: ValueState[Total]) -> Iterator[Total]:
 
 
 def build(env: StreamExecutionEnvironment, servers: str) -> None:
-    source = KafkaSource("orders", {"bootstrap.servers": servers, "auto.offset.reset": "earliest"})
-    sink = KafkaSink("totals", {"bootstrap.servers": servers}, DeliveryGuarantee.EXACTLY_ONCE)
+    source = KafkaSource("orders", {"bootstrap.servers": servers})
+    sink = KafkaSink("totals", {"bootstrap.servers": servers})
     orders = env.from_source(source, JsonDeserializationSchema(Order))
     totals = orders.key_by(lambda order: order.customer).flat_map(add_up)
     totals.sink_to(sink, JsonSerializationSchema(key=lambda total: total.customer))
@@ -51,7 +50,7 @@ def build(env: StreamExecutionEnvironment, servers: str) -> None:
 
 def main(servers: str) -> None:
     env = StreamExecutionEnvironment.get_execution_environment()
-    env.enable_checkpointing(1000)
+    env.enable_exactly_once()
     build(env, servers)
     env.execute("python-orders")
 

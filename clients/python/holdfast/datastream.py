@@ -317,7 +317,8 @@ class DataStream:
                     task.withdrawals.takers[node.uid] = output.withdraw
                 return output
             given = sink.row_serializer(serializer) if getattr(sink, "has_format", False) else serializer or str
-            return sink.output(node.uid, timed(given, task.timestamp) if task.event_time else given)  # type: ignore[no-any-return]
+            given = timed(given, task.timestamp) if task.event_time else given
+            return node.sink.output(node.uid, given)  # type: ignore[no-any-return]
 
         if not isinstance(sink, ConnectorSink):
             return self._sink(node, make)

@@ -21,6 +21,7 @@ from .errors import JobProgramError
 from .execution import Execution, log_to_stderr
 from .final import DEFAULT_MAX_IDLE_LAG, Final
 from .graph import Input, Node, check_parallelism, heads
+from .kafka import KafkaSource
 from .kafkasink import KafkaSink
 from .migration import check_accepted
 from .nodeoperators import settle_built_ins
@@ -36,6 +37,7 @@ from .uids import judge, numbered, renamed
 from .watermarks import WatermarkStrategy, tell_time
 
 CONNECTOR_INTERVAL = 10_000  # the default checkpoint interval, in ms, for a job whose connectors need checkpoints
+EXACTLY_ONCE_INTERVAL = 1000  # the same for an exactly-once job, whose output appears with each checkpoint
 
 log = logging.getLogger("holdfast")
 
@@ -134,6 +136,8 @@ class StreamExecutionEnvironment(Settings):
             ("parallelism", self._parallelism, 1), ("max parallelism", self._max_parallelism, 0), ("task slots", self._slots, 0)
         ):
             check_parallelism(what, number, least)
+        if self._exactly_once:
+            self._apply_exactly_once()
         if not self._checkpoint.interval_ms and self._needs_checkpoints():
             self.enable_checkpointing(CONNECTOR_INTERVAL)
         settle(self._nodes, self._policies().sends_letters())
@@ -156,6 +160,15 @@ class StreamExecutionEnvironment(Settings):
         self.complete(spec)
         check_topics(nodes, spec.operators)
         return spec
+
+    def _apply_exactly_once(self) -> None:
+        """Changes the defaults of the complete job, so that the order of the program's calls does not matter."""
+        self._checkpoint.interval_ms = self._checkpoint.interval_ms or EXACTLY_ONCE_INTERVAL
+        self._errors = self._errors._replace(sink=_for_exactly_once(self._errors.sink))
+        for node in self._nodes:
+            node.source, node.sink = _for_exactly_once(node.source), _for_exactly_once(node.sink)
+            if node.errors is not None:
+                node.errors = node.errors._replace(sink=_for_exactly_once(node.errors.sink))
 
     def _settle_finals(self) -> None:
         """Copies the program's settings for a sink to the operators that were added for that sink."""
@@ -263,6 +276,10 @@ class StreamExecutionEnvironment(Settings):
         """Ends `execute`, which raises StoppedError after the current record. The job then waits for another process. Any thread
         may call `stop`, even before `execute` has begun. Afterwards, `execute` may be called again."""
         self._stopped.set()
+
+
+def _for_exactly_once(connector: Any) -> Any:
+    return connector.for_exactly_once() if isinstance(connector, (KafkaSource, KafkaSink)) else connector
 
 
 def _withdraws(spec: job.JobSpec) -> bool:

@@ -43,8 +43,8 @@ class KafkaSource:
     `properties` are librdkafka properties, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
     isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job without
     a checkpoint starts at `starting_offsets`, which default to the committed offsets of the group or, if there are none, to what
-    auto.offset.reset says. The table of a join starts at the earliest offsets. `bounded` gives the offsets at which the source
-    ends, and the job is then FINISHED.
+    auto.offset.reset says. In an exactly-once job, auto.offset.reset is earliest by default. The table of a join starts at the
+    earliest offsets. `bounded` gives the offsets at which the source ends, and the job is then FINISHED.
 
     With `on_nodes`, the nodes read the source and pass the records to the program, which then needs no access to Kafka. The nodes
     then use the properties, as for an exactly-once sink, so the properties cannot name files but may refer to secrets. Such a
@@ -88,6 +88,14 @@ class KafkaSource:
         table.properties = self.properties if self._told_reset else self.properties | {"auto.offset.reset": "earliest"}
         table.default_offsets = KafkaOffsetsInitializer.earliest()
         return table
+
+    def for_exactly_once(self) -> KafkaSource:
+        """Returns the source with earliest as the default of auto.offset.reset, for an exactly-once job."""
+        if self._told_reset or self.starting_offsets is not None:
+            return self
+        source = copy.copy(self)
+        source.properties = self.properties | {"auto.offset.reset": "earliest"}
+        return source
 
     def spec(self) -> job.SourceSpec:
         """Returns the source's part of the job's specification."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import enum
 import logging
 from collections.abc import Callable, Iterable, Mapping
@@ -50,7 +51,8 @@ class KafkaSink:
     written with another partitioner keeps that partitioner until `partitioner` is set.
 
     With a `format`, such as Registry(url), values are dataclasses or dicts, or pairs of a key and such a row, and the nodes
-    encode the values. The guarantee is then EXACTLY_ONCE. Without a format, the default guarantee is NONE."""
+    encode the values. The guarantee is then EXACTLY_ONCE. Without a format, the default guarantee is NONE, and EXACTLY_ONCE in
+    an exactly-once job."""
 
     def __init__(
         self, topic: str, properties: Mapping[str, Any], guarantee: DeliveryGuarantee | None = None,
@@ -59,6 +61,7 @@ class KafkaSink:
         if format is not None:
             properties = {**properties, **format_properties(format)}
         self.has_format = self.needs_checkpoints = "format" in properties
+        self._chosen, self._given = guarantee is not None, dict(properties)
         guarantee = guarantee or (DeliveryGuarantee.EXACTLY_ONCE if self.has_format else DeliveryGuarantee.NONE)
         if self.has_format and guarantee is not DeliveryGuarantee.EXACTLY_ONCE:
             raise JobProgramError(
@@ -69,6 +72,14 @@ class KafkaSink:
         self._properties = texts(properties, rename=guarantee is not DeliveryGuarantee.EXACTLY_ONCE)
         self.managed = False  # the topics exist only for this job, and are deleted with the job's state
         self._partitioners: dict[str, str] = {}  # keyed by the uid of each operator that writes here
+
+    def for_exactly_once(self) -> KafkaSink:
+        """Returns the sink with EXACTLY_ONCE as its default guarantee, for an exactly-once job."""
+        if self._chosen:
+            return self
+        sink = copy.copy(self)
+        sink._guarantee, sink._properties = DeliveryGuarantee.EXACTLY_ONCE, texts(self._given, rename=False)
+        return sink
 
     def spec(self) -> job.SinkSpec:
         """Returns the sink's part of the job's specification."""

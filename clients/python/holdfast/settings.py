@@ -100,6 +100,7 @@ class Settings:
         )
         self.retry_times = Retry(first, longest, timeout).over(DEFAULT_RETRY)
         self.strict_time: bool = get("pipeline.strict-time", False) or get("pipeline.flink-semantics", False)
+        self._exactly_once: bool = get("pipeline.exactly-once", False)
         self._max_idle_lag: int = get("pipeline.max-idle-lag", 0)
         self.reuses_objects: bool = get("pipeline.object-reuse", False)
         self.forwards_logs: bool = get("pipeline.forward-logs", True)
@@ -115,6 +116,15 @@ class Settings:
         self._checkpoint.interval_ms = _positive("the checkpoint interval", interval)
         if mode is not None:
             self._checkpoint.mode = mode.value
+        return self
+
+    def enable_exactly_once(self) -> Any:
+        """Makes the job exactly-once from end to end (pipeline.exactly-once). The job takes a checkpoint every second, Kafka
+        sources start at the earliest offsets, and Kafka sinks write exactly once. Call it at any time before `execute`.
+
+        These are defaults: an interval, a start or a guarantee that the program sets stays. The job's first log lines say what
+        each sink guarantees."""
+        self._exactly_once = True
         return self
 
     @property

@@ -12,6 +12,11 @@ import type { Declarations } from "./state.js"
 /** The settings of a job. Omitted settings come from `HOLDFAST_*` variables and the configuration file. */
 export interface JobOptions {
   name: string
+  /**
+   * Makes the job exactly-once from end to end. It takes a checkpoint every second, Kafka sources start at the earliest offsets,
+   * and Kafka sinks write exactly once. An interval, a start or a guarantee that the program sets stays.
+   */
+  exactlyOnce?: boolean
   /** The checkpoint interval in ms. Operator state and sink guarantees need checkpoints. */
   checkpointInterval?: number
   parallelism?: number | "auto"
@@ -60,6 +65,7 @@ export class Sink {
       "execution.record-errors.retry.initial-backoff": ms(retry?.initialBackoff),
       "execution.record-errors.retry.max-backoff": ms(retry?.maxBackoff),
       "execution.record-errors.retry.timeout": ms(retry?.timeout),
+      "pipeline.exactly-once": options.exactlyOnce,
       "pipeline.strict-time": options.strictTime,
       "pipeline.object-reuse": options.objectReuse,
       "parallelism.default": options.parallelism,

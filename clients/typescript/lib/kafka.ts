@@ -15,7 +15,8 @@ export interface KafkaSourceOptions extends KafkaOptions {
   groupId?: string
   /**
    * Where a job without a checkpoint starts reading. The default is the group's offsets. Without those, `auto.offset.reset`
-   * applies, which defaults to the end. The source of a table starts at the earliest offsets.
+   * applies, which defaults to the end, or to the start in a job with `exactlyOnce`. The source of a table starts at the
+   * earliest offsets.
    */
   start?: KafkaOffsets
   /** Where the source stops reading. Setting it makes the source bounded. */

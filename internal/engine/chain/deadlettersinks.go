@@ -96,7 +96,7 @@ func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) er
 }
 
 func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, error) {
-	to := a.sink
+	to := forJob(g, a.sink)
 	if IsNilValue(to) {
 		if a.topic == "" {
 			return nil, errors.New("execution.record-errors.action is dead-letter: name a topic with execution.record-errors.dead-letter-topic, or use env.OnRecordError(holdfast.DeadLetter(...))")

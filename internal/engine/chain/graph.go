@@ -23,6 +23,8 @@ type Graph struct {
 	Checkpoint               *holdfastv1.CheckpointConfig
 	Log                      *slog.Logger
 	StrictTime               bool
+	// ExactlyOnce is pipeline.exactly-once: see ApplyExactlyOnce.
+	ExactlyOnce bool
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
 	// Withdrawals reports whether the program can handle withdrawals. It is false only for a program in the simple mode whose

@@ -45,7 +45,7 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 	}
 	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
 		here := b.Place(uid)
-		out, err := b.OpenSink(uid, sk, n.Sink.Spec)
+		out, err := b.OpenSink(uid, n.Sink.Connector, n.Sink.Spec)
 		if err != nil {
 			return nil, fmt.Errorf("open %s: %w", uid, err)
 		}

@@ -31,6 +31,7 @@ func (e *Environment) readDefaults(r *config.Result) {
 	if e.defaults.set("pipeline.max-idle-lag") {
 		e.MaxIdleLag = e.defaults.job.Time.MaxIdleLag
 	}
+	e.ExactlyOnce = e.defaults.job.ExactlyOnce
 	e.ErrorSettings = e.defaults.job.RecordErrors
 	e.readCheckpointing()
 	e.Restore = e.defaults.restoreFrom()

@@ -9,7 +9,6 @@ import (
 	"flag"
 	"log"
 	"os"
-	"time"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
@@ -34,16 +33,16 @@ func main() {
 	in, out := flag.String("topic", "payments", "topic to read"), flag.String("output-topic", "scores", "topic to write to")
 	flag.Parse()
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableCheckpointing(time.Second)
+	env.EnableExactlyOnce()
 
-	source := kafka.NewSource(*in, kafka.Properties{"bootstrap.servers": *servers, "auto.offset.reset": "earliest"})
+	source := kafka.NewSource(*in, kafka.Properties{"bootstrap.servers": *servers})
 	payments := holdfast.FromSource(env, "payments", source, holdfast.JSON[Payment])
 	large := holdfast.Filter(payments, "large", holdfast.FilterFunc[Payment](func(p Payment) (bool, error) {
 		return p.Amount >= 100, nil
 	}))
 	accounts := holdfast.KeyBy(large, func(p Payment) string { return p.Account })
 	scores := holdfast.Elsewhere[Score](accounts, "scorer")
-	output := kafka.NewSink(*out, kafka.Properties{"bootstrap.servers": *servers}).WithDeliveryGuarantee(sink.ExactlyOnce)
+	output := kafka.NewSink(*out, kafka.Properties{"bootstrap.servers": *servers})
 	holdfast.SinkTo(scores, "scores", output, func(s Score, r *sink.Record) error {
 		r.Key = []byte(s.ID)
 		return holdfast.JSONSerializer(s, r)

@@ -9,7 +9,6 @@ import (
 	"log"
 	"os"
 	"strings"
-	"time"
 	"unicode"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
@@ -18,7 +17,7 @@ import (
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableCheckpointing(time.Second)
+	env.EnableExactlyOnce()
 	build(env, os.Args[1:]).Print()
 	if err := env.Execute(context.Background(), "wordcount"); err != nil {
 		log.Print(err)

@@ -84,6 +84,12 @@ func (s rowSource) AsTable() source.Source {
 	return s
 }
 
+// ForExactlyOnce returns the source with the defaults of an exactly-once job, and keeps the format.
+func (s rowSource) ForExactlyOnce() source.Source {
+	s.Source = s.Source.ForExactlyOnce().(*kafka.Source)
+	return s
+}
+
 // Open implements source.Source.
 func (s rowSource) Open(ctx context.Context, options source.OpenOptions) (source.Reader, error) {
 	if s.err != nil {

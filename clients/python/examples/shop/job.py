@@ -41,8 +41,8 @@ def per_minute(customer: int, window: hf.TimeWindow, revenue: Decimal, orders: i
     return {"customer_id": customer, "minute": window.start_time, "revenue": revenue, "orders": orders}
 
 
-env = hf.StreamExecutionEnvironment().enable_strict_time()
-kafka = {"bootstrap.servers": environ["KAFKA"], "auto.offset.reset": "earliest"}
+env = hf.StreamExecutionEnvironment().enable_exactly_once().enable_strict_time()
+kafka = {"bootstrap.servers": environ["KAFKA"]}
 avro = hf.KafkaSource(environ["ORDERS"], kafka, format=hf.Registry(environ["REGISTRY"]), event_time="at")
 orders = env.from_source(avro, Order, uid="orders")
 customers = env.from_source(hf.KafkaSource(environ["CUSTOMERS"], kafka, format=hf.Debezium()), uid="customers")

@@ -124,6 +124,15 @@ public final class StreamExecutionEnvironment {
         return enableCheckpointing(interval);
     }
 
+    /**
+     * Makes the job exactly-once from end to end ({@code pipeline.exactly-once}). The job takes a checkpoint every second, Kafka
+     * sources start at the earliest offsets, and Kafka sinks write exactly once. These are defaults: an interval, a start or a
+     * guarantee that the program sets stays. The job's first log lines say what each sink guarantees.
+     */
+    public StreamExecutionEnvironment enableExactlyOnce() {
+        return set("pipeline.exactly-once", "true");
+    }
+
     public CheckpointConfig getCheckpointConfig() {
         return new CheckpointConfig(plan);
     }

@@ -13,7 +13,7 @@ public final class KafkaSink<T> implements Sink<T> {
         this.settings = settings;
     }
 
-    /** Returns a builder for a sink, which has no delivery guarantee by default. */
+    /** Returns a builder for a sink, which by default has no delivery guarantee unless the job is exactly-once. */
     public static <T> KafkaSink<T> builder() {
         return new KafkaSink<>(new Settings<>(io.holdfast.simple.v1.KafkaSink.newBuilder()));
     }
