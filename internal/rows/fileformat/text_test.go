@@ -92,7 +92,7 @@ var savedFiles = [][]string{
 	{pair, "a;b\n1.234;\n2.000;", `"a":1234`, `"a":2000`},
 	{pair, "a,b\n1.234,", "column a"},
 	{pair, "a;b\n2.000;", "set decimal-separator"},
-	{"csv", "PK\x03\x04", "Excel"},
+	{"csv", "PK\x03\x04", "not a valid zip file"},
 	{numbers, "a;b\n1.234;\n12,5;\n1\u00a0234,5;\n(7);\n−１;\n007;", `"1234"`, `"12.5"`, `"1234.5"`, `"-7"`, `"-1"`, `"7"`},
 	{numbers, "a;b\n1.234;\n1,234;", "set decimal-separator", "set decimal-separator"},
 	{numbers, "a\n1.234\n\"1,234\"\n5 kg\n2²", `"1.234"`, "set decimal-separator", "without a unit", "without a unit"},

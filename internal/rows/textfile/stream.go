@@ -55,7 +55,7 @@ var (
 	// notText lists the magic bytes of binary file formats that people mistake for text.
 	notText = map[string]string{
 		"PAR1\x15":         "a Parquet file; set format to parquet",
-		"PK\x03\x04":       "a ZIP archive or an Excel workbook; unpack it, or save it as CSV",
+		"PK\x03\x04":       "a ZIP archive inside another compressed file; unpack it",
 		"\xd0\xcf\x11\xe0": "an Excel workbook; save it as CSV",
 		"Obj\x01":          "an Avro container file, which is not supported",
 		"\xfd7zXZ":         "packed with xz; use gzip or zstd",
@@ -101,7 +101,7 @@ func (s *stream) open(f rows.File, declared Encoding) error {
 		return err
 	}
 	if err := s.unpack(); err != nil {
-		return s.classify(err)
+		return err
 	}
 	unpacked := s.raw
 	if s.unpacker != nil {
@@ -145,16 +145,18 @@ func (s *stream) unpack() error {
 	start, _ := s.raw.Peek(10) // s.file keeps the error
 	switch extension := strings.ToLower(path.Ext(s.file.Name)); {
 	case len(start) == 0:
+	case bytes.HasPrefix(start, []byte("PK\x03\x04")) || bytes.HasPrefix(start, []byte("PK\x05\x06")):
+		return s.unzip()
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")) || extension == ".gz":
 		r, err := gzip.NewReader(s.raw)
 		if err != nil {
-			return err
+			return s.classify(err)
 		}
 		s.unpacker = r
 	case bytes.HasPrefix(start, []byte("\x28\xb5\x2f\xfd")) || extension == ".zst":
 		r, err := zstd.NewReader(s.raw, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxWindow))
 		if err != nil {
-			return err
+			return s.classify(err)
 		}
 		s.unpacker = r.IOReadCloser()
 	case bytes.HasPrefix(start, []byte("BZh")) && bytes.HasSuffix(start, []byte("1AY&SY")) || extension == ".bz2":
