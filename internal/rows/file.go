@@ -40,7 +40,7 @@ type File struct {
 	Size int64
 	// Partition holds the columns that come from the names of the file's directories, outermost first.
 	Partition []PartitionValue
-	// EventTime names the column from which the source takes timestamps, if any. A row needs a value there.
+	// EventTime names the columns from which the source takes timestamps, if any. A row needs a value there.
 	EventTime string
 	// Memory, which may be nil, is the buffer to which the reader charges its memory use. Data that does not fit goes to files in
 	// TempDir.

@@ -25,29 +25,16 @@ func (c *Converter) Instant(v Value) (time.Time, error) {
 	return inZone(t, c.Zone)
 }
 
-// EventTime returns a column of a row in ms since 1970. The column holds either an Instant or a number of ms.
-func (c *Converter) EventTime(row []byte, column string) (int64, error) {
-	v, err := Field(row, column)
-	if err != nil {
-		return 0, err
-	}
-	if ms, ok := smallInt(c.bare(v)); ok {
-		return ms, nil
-	}
-	t, err := c.Instant(v)
-	if err != nil {
-		return 0, InColumn(column, err)
-	}
-	return t.UnixMilli(), nil
+// offsetAt returns the offset of a zone at an instant.
+func offsetAt(t time.Time, zone *time.Location) time.Duration {
+	_, seconds := t.In(zone).Zone()
+	return time.Duration(seconds) * time.Second
 }
 
 // inZone returns the instant at which the clocks of `zone` show the time `local`. It fails unless there is exactly one such
 // instant.
 func inZone(local time.Time, zone *time.Location) (time.Time, error) {
-	offset := func(t time.Time) time.Duration {
-		_, seconds := t.In(zone).Zone()
-		return time.Duration(seconds) * time.Second
-	}
+	offset := func(t time.Time) time.Duration { return offsetAt(t, zone) }
 	before, after := offset(local.Add(-24*time.Hour)), offset(local.Add(24*time.Hour))
 	first, second := local.Add(-before), local.Add(-after)
 	if before == after {

@@ -62,6 +62,7 @@ func (s *Source) Watch(every time.Duration) *Source {
 func millis(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }
 
 // WithEventTime takes the timestamp of each record from the given column, which must contain instants or milliseconds since 1970.
+// Several columns, such as "date,time" or "year,month,day,hour", give a local time in the format's time-zone.
 func (s *Source) WithEventTime(column string) *Source { return s.With("event-time", column) }
 
 // ForNodes returns the source description that is sent to the nodes. holdfast.FromSource calls it with the type of the stream.

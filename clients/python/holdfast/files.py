@@ -29,11 +29,12 @@ class FileSource(ConnectorSource):
 
     A path without a scheme is relative to the working directory. The path must be below the nodes' connector.allowed-roots. The
     source ends when it finds no more files, unless `watch` says how often to look for new files. `event_time` names the column
-    with the timestamp of each record."""
+    with the timestamp of each record. Several columns, such as ["date", "time"] or ["year", "month", "day", "hour"], give a local
+    time in the format's `time_zone`."""
 
     def __init__(
         self, paths: Path | Iterable[Path], format: Format, *, watch: Duration | str | None = None,
-        event_time: str | None = None, properties: Properties = None,
+        event_time: str | Sequence[str] | None = None, properties: Properties = None,
     ) -> None:
         urls = [_url(paths)] if isinstance(paths, (str, os.PathLike)) else list(map(_url, paths))
         options = {"source.monitor-interval": duration("watch", watch), "event-time": event_time}

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import copy
 import threading
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import closing
 from typing import Any
 
@@ -63,7 +63,7 @@ class KafkaSource:
         bounded: KafkaOffsetsInitializer | None = None,
         on_nodes: bool = False,
         format: Format | None = None,
-        event_time: str | None = None,
+        event_time: str | Sequence[str] | None = None,
     ) -> None:
         self.topics = [topics] if isinstance(topics, str) else list(topics)
         self.topic_pattern, self.starting_offsets, self.bounded = topic_pattern, starting_offsets, bounded

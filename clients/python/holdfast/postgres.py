@@ -23,8 +23,8 @@ class PostgresSource(ConnectorSource):
 
     def __init__(
         self, url: str, tables: str | Sequence[str], *, password: str | None = None, inserts: bool = False, once: bool = False,
-        event_time: str | None = None, exclude_columns: Sequence[str] | None = None, time_zone: str | None = None,
-        properties: Properties = None,
+        event_time: str | Sequence[str] | None = None, exclude_columns: Sequence[str] | None = None,
+        time_zone: str | None = None, properties: Properties = None,
     ) -> None:
         options = {
             "url": url, "password": password, "emit": "inserts" if inserts else None, "event-time": event_time,

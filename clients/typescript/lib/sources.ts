@@ -35,8 +35,11 @@ export interface EventTime<T> {
 
 /** The event-time options of a source whose format the nodes decode. */
 export interface RowTime<T> extends EventTime<T> {
-  /** The column that holds each row's time, as an instant or in ms since 1970. Use this option instead of `timestamp`. */
-  column?: keyof T & string
+  /**
+   * The column that holds each row's time, as an instant or in ms since 1970. Use this option instead of `timestamp`. Several
+   * columns, such as `["date", "time"]` or `["year", "month", "day", "hour"]`, give a local time in the format's `timeZone`.
+   */
+  column?: (keyof T & string) | (keyof T & string)[]
 }
 
 function watermarks({ outOfOrderness = 5000, idle, quiet, alignment }: EventTime<never>) {

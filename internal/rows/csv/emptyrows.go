@@ -23,8 +23,11 @@ type emptyRows struct {
 func (r *reader) learnEmptyRows(head []byte, eventTime string) {
 	length, _ := textfile.FirstLine(head, true)
 	r.empty.mayPad = length < len(head) && head[length] == '\r'
+	timeColumns := rows.TimeColumns(eventTime, func(name string) bool {
+		return slices.ContainsFunc(r.columns, func(c column) bool { return c.Name == name })
+	})
 	r.empty.needsValue = slices.ContainsFunc(r.columns, func(c column) bool {
-		return c.Name == eventTime || c.Type.NotNull && r.width == 1 // writers quote the empty text of a single column
+		return slices.Contains(timeColumns, c.Name) || c.Type.NotNull && r.width == 1 // writers quote the empty text of a single column
 	})
 }
 

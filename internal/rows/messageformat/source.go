@@ -25,7 +25,7 @@ type Source struct {
 
 // SourceSettings are the properties that only sources have.
 type SourceSettings struct {
-	EventTime string `key:"event-time" doc:"The column with each record's timestamp: an instant, or ms since 1970. With Debezium, use the change's field time."`
+	EventTime string `key:"event-time" doc:"The column with each record's timestamp: an instant, or ms since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone. With Debezium, use the change's field time."`
 	debezium.Settings
 }
 

@@ -2,7 +2,6 @@
 package filesource
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +22,7 @@ type Settings struct {
 	Splits    int           `key:"source.splits" default:"16" min:"1" max:"1024" doc:"The number of groups into which files are divided, and so the highest useful parallelism."`
 	Settle    time.Duration `key:"source.settle-time" default:"1 s" doc:"How long a file in a directory must have been unchanged before it is read. Objects in S3 do not wait."`
 	Partition bool          `key:"source.partition-columns" default:"true" doc:"Whether directories named COLUMN=VALUE give columns to the rows of their files."`
-	EventTime string        `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970."`
+	EventTime string        `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone."`
 }
 
 const (
@@ -71,13 +70,12 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 	if s.format, err = fileformat.ForSource(spec.Properties, &s.Settings, &s.times); err != nil {
 		return nil, err
 	}
-	if s.EventTime, err = timeColumn(s.EventTime, spec.Properties["columns"]); err != nil {
+	if s.EventTime, err = s.timeColumns(spec.Properties["columns"]); err != nil {
 		return nil, err
 	}
 	// If the type's fields cannot be expressed as columns, the only effect is that names are not matched.
 	if fileformat.SetRowType(s.format, spec.RowType) == nil && spec.Properties["columns"] == "" {
-		field, _ := timeColumn(s.EventTime, spec.RowType) // the type need not have that column
-		s.EventTime = cmp.Or(field, s.EventTime)
+		s.EventTime = s.spelledAsFields(spec.RowType)
 	}
 	if n := len(spec.Topics); n == 0 || n > maxPaths {
 		return nil, fmt.Errorf("a file source must have 1 to %d paths, got %d; use a pattern for more files", maxPaths, n)
@@ -90,21 +88,6 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 		s.paths = append(s.paths, p)
 	}
 	return s, nil
-}
-
-// timeColumn returns the name of the event-time column in rows. Declared columns may be spelled differently than in the file.
-func timeColumn(name, declaration string) (string, error) {
-	if name == "" || declaration == "" {
-		return name, nil
-	}
-	columns, err := rows.ParseColumns(declaration)
-	if err != nil {
-		return name, err
-	}
-	if i := columns.Find(name); i >= 0 {
-		return columns[i].Name, nil
-	}
-	return "", fmt.Errorf("event-time names the column %q, but the source reads only %.300q; add the column to the type of the rows", name, strings.Join(columns.Names(), ", "))
 }
 
 func (s *fileSource) bounded() bool { return s.Watch == 0 }

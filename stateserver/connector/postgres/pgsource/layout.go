@@ -30,8 +30,9 @@ type layout struct {
 	identified bool
 	// `unchecked` is set if the server may send text that is not UTF-8.
 	unchecked bool
-	// `time` is the field for event time, or nil.
-	time *field
+	// `time` lists the fields for event time, and timeProperty names them.
+	time         []field
+	timeProperty string
 	// `origin` is the field that names the table in a key, with its comma, and rowOrigin the same for a row. Either may be empty.
 	origin, rowOrigin []byte
 	plain             bool
@@ -68,6 +69,7 @@ func (l *layout) field(column string) *field {
 // newLayout returns the layout for tuples with the given columns.
 func (r *reader) newLayout(ctx context.Context, t *table, columns []column) (*layout, error) {
 	l := &layout{sent: len(columns), key: make([]field, len(t.Key)), plain: r.Emit == emitInserts, table: t.Name, converter: &rows.Converter{Zone: r.Zone, IgnoreUnknown: true, FoldNames: true}}
+	l.timeProperty = r.EventTime
 	l.unchecked = lacksEncoding(r.db.pg)
 	if len(r.spec.Topics) > 1 {
 		l.origin = append(append(rows.Label(tableField), rows.Quote(t.Name)...), ',')
@@ -105,9 +107,10 @@ func (r *reader) addField(l *layout, t *table, f field, typ valueType) {
 		declared = &r.fields[i]
 		f.label = rows.Label(declared.Name)
 	}
-	if r.isTime(f.column) {
-		l.time = new(f)
-		l.time.label = rows.Label(f.column)
+	if names := r.timeColumns(t); slices.ContainsFunc(names, sameColumn(f.column)) {
+		part := f
+		part.label = rows.Label(names[slices.IndexFunc(names, sameColumn(f.column))])
+		l.time = append(l.time, part)
 	}
 	if declared != nil {
 		f.encode, f.required = typ.encoder(!holdsText(&declared.Type)), declared.Type.NotNull
@@ -234,13 +237,13 @@ func (l *layout) setTimestamp(rec *record, before, after tuple, micros int64) {
 	if row == nil {
 		row = before
 	}
-	if l.time.absentIn(row) {
+	if slices.ContainsFunc(l.time, func(f field) bool { return f.absentIn(row) }) {
 		rec.millis = micros / 1000
 		return
 	}
 	var err error
-	l.scratch = l.appendRow(l.scratch[:0], []field{*l.time}, row, nil, rec)
-	rec.millis, err = l.converter.EventTime(l.scratch, l.time.column)
+	l.scratch = l.appendRow(l.scratch[:0], l.time, row, nil, rec)
+	rec.millis, err = l.converter.EventTime(l.scratch, l.timeProperty)
 	if rec.err == nil {
 		rec.err = err
 	}

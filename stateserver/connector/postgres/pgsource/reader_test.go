@@ -24,7 +24,8 @@ func TestReader(t *testing.T) {
 	db := postgrestest.StartLogical(t)
 	for name, test := range map[string]func(*testing.T, *postgrestest.Server){
 		"FormsOfChanges": formsOfChanges, "LargeValues": largeValues, "DeclaredType": declaredType, "Inserts": inserts, "Once": once,
-		"SeveralTables": severalTables, "CutInsideTransaction": cutInsideTransaction, "Zombie": zombie, "OddNames": oddNames,
+		"TimeOfSeveralColumns": timeOfSeveralColumns,
+		"SeveralTables":        severalTables, "CutInsideTransaction": cutInsideTransaction, "Zombie": zombie, "OddNames": oddNames,
 		"HarmlessChangesOfSchema": harmlessChangesOfSchema, "OnlyChanges": onlyChanges, "Types": types, "OpenTransaction": openTransaction,
 		"RewriteDuringChunk": rewriteDuringChunk,
 	} {
@@ -115,6 +116,18 @@ func inserts(t *testing.T, db *postgrestest.Server) {
 	j.start(true).catchUp().expectValues(0,
 		`{"id":1,"at":"2026-03-29T01:30:00Z","doc":12}`, `{"id":2,"at":"2026-03-30T01:30:00Z","doc":null}`, `{"id":3,"at":"2026-03-31T01:30:00Z","doc":null}`)
 	j.until("the source to know its end", func() bool { return j.reader.RecentEnds(nil, j.reader.lostAt)[0] == 3 })
+}
+
+func timeOfSeveralColumns(t *testing.T, db *postgrestest.Server) {
+	db.Query(t, "CREATE TABLE readings (id int PRIMARY KEY, clock time, day date); INSERT INTO readings VALUES (1, '03:30', '2026-03-30')")
+	j := newJob(t, db, "readings", "scan.startup.mode=snapshot", "event-time=Day,clock", "time-zone=Europe/Berlin").start(false)
+	var b source.Batch
+	for b.Len() == 0 {
+		require.NoError(t, j.reader.Poll(t.Context(), &b, 10))
+	}
+	if got := b.TimestampMillis(0); got != 1774834200000 {
+		t.Errorf("the timestamp is %d, %v", got, b.Unreadable(0))
+	}
 }
 
 // P3.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/spelling"
 )
 
 // server is what the source needs to know of the server and its settings.
@@ -127,11 +128,22 @@ func (c *config) wanted(column string) bool {
 
 // `reads` reports whether the source needs the values of a column.
 func (c *config) reads(t *table, column string) bool {
-	return c.wanted(column) || slices.Contains(t.Key, column) || c.isTime(column)
+	return c.wanted(column) || slices.Contains(t.Key, column) || slices.ContainsFunc(c.timeColumns(t), sameColumn(column))
 }
 
-func (c *config) isTime(column string) bool {
-	return c.EventTime != "" && rows.Fold(column) == rows.Fold(c.EventTime)
+// timeColumns returns the columns of event time, as the property spells them.
+func (c *config) timeColumns(t *table) []string {
+	if c.EventTime == "" {
+		return nil
+	}
+	return rows.TimeColumns(c.EventTime, func(name string) bool {
+		return slices.ContainsFunc(t.Columns, func(col column) bool { return sameColumn(name)(col.Name) })
+	})
+}
+
+// sameColumn returns a function that reports whether a name is a spelling of `column`.
+func sameColumn(column string) func(string) bool {
+	return func(name string) bool { return rows.Fold(name) == rows.Fold(column) }
 }
 
 // checkColumns refuses columns that the source cannot read, and fields of the program that have no column.
@@ -149,8 +161,10 @@ func (c *config) checkColumns(t *table) error {
 		}
 		names = append(names, col.Name)
 	}
-	if c.EventTime != "" && !slices.ContainsFunc(names, c.isTime) {
-		return needsUser("event-time names the column %q, which the table %s does not have", c.EventTime, t.Name)
+	for _, name := range c.timeColumns(t) {
+		if !slices.ContainsFunc(names, sameColumn(name)) {
+			return needsUser("event-time names the column %q, which the table %s does not have%s", name, t.Name, spelling.Suggest(name, names))
+		}
 	}
 	for i, f := range c.fields {
 		if len(c.spec.Topics) > 1 && i == c.fields.Find(tableField) {

@@ -26,7 +26,7 @@ type Settings struct {
 	postgres.Login
 	Mode        string         `key:"scan.startup.mode" default:"initial" choices:"initial,snapshot,latest-offset" doc:"initial reads the tables and then follows them. snapshot only reads them, and needs no slot. latest-offset only follows them."`
 	Emit        string         `key:"emit" default:"changes" choices:"changes,inserts" doc:"Whether the values are changes, or the plain rows of the first reading and of inserts."`
-	EventTime   string         `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970."`
+	EventTime   string         `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone."`
 	Excluded    []string       `key:"exclude-columns" doc:"Columns that the source leaves out, in any of its tables."`
 	Unchanged   string         `key:"unchanged-values" default:"auto" choices:"auto,absent,fetch" doc:"Whether a large value that an update has not changed is absent, or fetched from the table. auto fetches it if the program declares the fields of its rows."`
 	OnUpdate    string         `key:"on-update" default:"stop" choices:"stop,ignore" doc:"What an update does to a source that emits inserts."`

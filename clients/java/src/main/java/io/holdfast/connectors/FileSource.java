@@ -41,7 +41,10 @@ public final class FileSource<T> implements Source<T, Object, Object> {
         return setProperty("source.monitor-interval", Durations.positive("the monitor interval", interval) + " ms");
     }
 
-    /** Names the column with the timestamp of each record: an instant, or ms since 1970. */
+    /**
+     * Names the column with the timestamp of each record: an instant, or ms since 1970. Several columns, such as {@code "date,time"}
+     * or {@code "year,month,day,hour"}, give a local time in the format's time zone.
+     */
     public FileSource<T> setEventTime(String column) {
         return setProperty("event-time", column);
     }
