@@ -16,23 +16,22 @@ import (
 // Limits on how many differences are shown, and on the length of each value.
 const maxDifferences, maxShownValue = 8, 64
 
-// Difference lists the properties in which a submitted specification differs from the running job's. It gives both values of each
-// property, as in "checkpoint.interval_ms is 1000, but in the submitted job it is 5000". Fields are listed in the order of the
-// proto file, and map entries in the order of their names.
+// What is shown in place of a missing value, and of a whole message.
+const notSet, isSet = "not set", "set"
+
+// Difference says how a submitted specification differs from the running job's, as in "the aggregate `delay` was added to operator
+// "hourly"" or "checkpoint.interval_ms was changed from 1000 to 5000". Fields are listed in the order of the proto file, and map
+// entries in the order of their names.
 func Difference(running, submitted *holdfastv1.JobSpec) string {
-	d := &differences{}
+	d := &differences{phrase: asChange}
 	a, b := proto.CloneOf(running), proto.CloneOf(submitted)
 	traits.Drop(a)
 	traits.Drop(b)
 	operatorsA, operatorsB := a.Operators, b.Operators
 	a.Operators, b.Operators = nil, nil
 	d.messages("", a.ProtoReflect(), b.ProtoReflect())
-	if len(operatorsA) != len(operatorsB) {
-		d.add("the number of operators", strconv.Itoa(len(operatorsA)), strconv.Itoa(len(operatorsB)))
-	} else {
-		for i, o := range operatorsA {
-			d.messages(fmt.Sprintf("operator %q: ", operatorsB[i].Uid), o.ProtoReflect(), operatorsB[i].ProtoReflect())
-		}
+	for _, pair := range matchByName(d, "operator", "", operatorsA, operatorsB, (*holdfastv1.Operator).GetUid) {
+		d.operator(pair[0], pair[1])
 	}
 	if d.more > 0 {
 		d.found = append(d.found, fmt.Sprintf("and %d more", d.more))
@@ -42,16 +41,35 @@ func Difference(running, submitted *holdfastv1.JobSpec) string {
 
 // `differences` collects the differences between two specifications.
 type differences struct {
-	found []string
-	more  int
+	// `phrase` describes two values of a property.
+	phrase func(path, a, b string) string
+	found  []string
+	more   int
 }
 
 func (d *differences) add(path, running, submitted string) {
+	d.note(d.phrase(path, running, submitted))
+}
+
+// asChange describes two values of a property as a change from one version to the next.
+func asChange(path, running, submitted string) string {
+	switch {
+	case running == notSet && submitted == isSet:
+		return path + " was added"
+	case running == notSet:
+		return path + " was set to " + submitted
+	case submitted == notSet:
+		return path + " was removed"
+	}
+	return fmt.Sprintf("%s was changed from %s to %s", path, running, submitted)
+}
+
+func (d *differences) note(difference string) {
 	if len(d.found) == maxDifferences {
 		d.more++
 		return
 	}
-	d.found = append(d.found, fmt.Sprintf("%s is %s, but in the submitted job it is %s", path, running, submitted))
+	d.found = append(d.found, difference)
 }
 
 // `messages` compares two messages of the same type, field by field.
@@ -114,14 +132,14 @@ func (d *differences) lists(path string, f protoreflect.FieldDescriptor, a, b pr
 
 func shownField(m protoreflect.Message, f protoreflect.FieldDescriptor) string {
 	if f.HasPresence() && !m.Has(f) {
-		return "not set"
+		return notSet
 	}
 	return shownValue(f, m.Get(f))
 }
 
 func shownEntry(m protoreflect.Map, k protoreflect.MapKey) string {
 	if !m.Has(k) {
-		return "not set"
+		return notSet
 	}
 	return strconv.Quote(cutValue(m.Get(k).String()))
 }
@@ -129,7 +147,7 @@ func shownEntry(m protoreflect.Map, k protoreflect.MapKey) string {
 func shownValue(f protoreflect.FieldDescriptor, v protoreflect.Value) string {
 	switch {
 	case f.Message() != nil:
-		return "set"
+		return isSet
 	case f.Enum() != nil:
 		if e := f.Enum().Values().ByNumber(v.Enum()); e != nil {
 			return string(e.Name())

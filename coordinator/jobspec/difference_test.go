@@ -1,6 +1,7 @@
 package jobspec
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,28 +20,29 @@ func TestDifference_NamesTheProperty(t *testing.T) {
 		want   string
 	}{
 		{"nothing", func(*holdfastv1.JobSpec) {}, ""},
-		{"a number", func(s *holdfastv1.JobSpec) { s.Checkpoint.IntervalMs = 5000 }, "checkpoint.interval_ms is 1000, but in the submitted job it is 5000"},
+		{"a number", func(s *holdfastv1.JobSpec) { s.Checkpoint.IntervalMs = 5000 }, "checkpoint.interval_ms was changed from 1000 to 5000"},
 		{"an enum", func(s *holdfastv1.JobSpec) {
 			s.Checkpoint.Mode = holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE
-		}, "checkpoint.mode is CHECKPOINT_MODE_EXACTLY_ONCE, but in the submitted job it is CHECKPOINT_MODE_AT_LEAST_ONCE"},
-		{"no checkpoints", func(s *holdfastv1.JobSpec) { s.Checkpoint = nil }, "checkpoint is set, but in the submitted job it is not set"},
+		}, "checkpoint.mode was changed from CHECKPOINT_MODE_EXACTLY_ONCE to CHECKPOINT_MODE_AT_LEAST_ONCE"},
+		{"no checkpoints", func(s *holdfastv1.JobSpec) { s.Checkpoint = nil }, "checkpoint was removed"},
 		{"another restart strategy", func(s *holdfastv1.JobSpec) {
 			s.RestartStrategy = &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_None{None: &holdfastv1.NoRestart{}}}
-		}, "restart_strategy.none is not set, but in the submitted job it is set; restart_strategy.exponential_delay is set, but in the submitted job it is not set"},
-		{"the limit of a state", func(s *holdfastv1.JobSpec) { s.StateBackend.MemoryMaxSize = 7 }, "state_backend.memory_max_size is #, but in the submitted job it is 7"},
+		}, "restart_strategy.none was added; restart_strategy.exponential_delay was removed"},
+		{"the limit of a state", func(s *holdfastv1.JobSpec) { s.StateBackend.MemoryMaxSize = 7 }, "state_backend.memory_max_size was changed from # to 7"},
 		{"a property of a source", func(s *holdfastv1.JobSpec) {
 			s.Operators[0].Source.Properties = map[string]string{"b": "1", "a": strings.Repeat("x", 100)}
-		}, `operator "source": source.properties["a"] is not set, but in the submitted job it is "` + strings.Repeat("x", 64) + `…"; operator "source": source.properties["b"] is not set, but in the submitted job it is "1"`},
+		}, `operator "source": source.properties["a"] was set to "` + strings.Repeat("x", 64) + `…"; operator "source": source.properties["b"] was set to "1"`},
 		{"a topic", func(s *holdfastv1.JobSpec) { s.Operators[0].Source.Topics = []string{"other"} },
-			`operator "source": source.topics[0] is "in", but in the submitted job it is "other"`},
+			"the topic `in` was removed from operator \"source\"; the topic `other` was added to operator \"source\""},
 		{"one topic more", func(s *holdfastv1.JobSpec) {
 			s.Operators[0].Source.Topics = append(s.Operators[0].Source.Topics, "more")
-		}, `the number of operator "source": source.topics is 1, but in the submitted job it is 2`},
+		}, "the topic `more` was added to operator \"source\""},
 		{"a type of a state", func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Type = "string" },
-			`operator "counter": states[0].type is "int64", but in the submitted job it is "string"`},
+			"operator \"counter\": state `#`: type was changed from \"int64\" to \"string\""},
 		{"an operator more", func(s *holdfastv1.JobSpec) {
-			s.Operators = append(s.Operators, proto.CloneOf(s.Operators[1]))
-		}, "the number of operators is 2, but in the submitted job it is 3"},
+			s.Operators = append(s.Operators, &holdfastv1.Operator{Uid: "alerts"})
+		}, "the operator `alerts` was added"},
+		{"another order", func(s *holdfastv1.JobSpec) { slices.Reverse(s.Operators) }, "the order of the operators has changed"},
 	} {
 		running, err := Normalize(differing(), coordinator.MaxVersion)
 		if err != nil {
@@ -100,8 +102,18 @@ func TestDifference_NamesTheSettingOfCheckpoints(t *testing.T) {
 		if e != nil {
 			t.Fatal(e)
 		}
-		if got := Difference(running, submitted); !strings.HasPrefix(got, want+" is ") || strings.Contains(got, ";") {
+		if got := Difference(running, submitted); !strings.HasPrefix(got, want+" was ") || strings.Contains(got, ";") {
 			t.Errorf("the difference is %q, want that of %s alone", got, want)
 		}
+	}
+}
+
+func TestDifference_NamesAnAddedAggregate(t *testing.T) {
+	with := func(aggregates ...*holdfastv1.AggregateDefinition) *holdfastv1.JobSpec {
+		return &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "hourly", Definition: &holdfastv1.OperatorDefinition{Aggregates: aggregates}}}}
+	}
+	flights, delay := &holdfastv1.AggregateDefinition{Name: "flights", Kind: "count"}, &holdfastv1.AggregateDefinition{Name: "delay", Kind: "sum"}
+	if got, want := Difference(with(flights), with(delay, flights)), "the aggregate `delay` was added to operator \"hourly\""; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -85,10 +85,12 @@ func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 		if was == nil {
 			return fmt.Sprintf("has no state %s, which the function of this program uses: declare it where the job declares the operator", coordinator.Quote(d.Name))
 		}
-		differs := &differences{}
+		differs := &differences{phrase: func(path, a, b string) string {
+			return fmt.Sprintf("%s is %s, but in this program it is %s", path, a, b)
+		}}
 		differs.messages("", was.ProtoReflect(), d.ProtoReflect())
 		if len(differs.found) > 0 {
-			return fmt.Sprintf("declares the state %q differently from the function of this program: its %s", d.Name, strings.ReplaceAll(differs.found[0], "the submitted job", "this program"))
+			return fmt.Sprintf("declares the state %q differently from the function of this program: its %s", d.Name, differs.found[0])
 		}
 	}
 	return ""
