@@ -259,6 +259,8 @@ func continueJob(j jobState) {
 // failure could skip too much, because the client restarts from a checkpoint and may need earlier records that still exist.
 func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	switch {
+	case isFileGap(e) && m.Has(feature.SourceRepairs):
+		return &holdfastv1.Position{}
 	case e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE:
 		return nil
 	case e.Metadata["gap"] != "" && m.Has(feature.PartitionChecks):

@@ -421,6 +421,20 @@ func TestFail_SourceThatNeedsARepairSuspends(t *testing.T) {
 	}
 }
 
+func TestFail_AGapInAFileNamesNoOffset(t *testing.T) {
+	m := NewLog(t).M
+	gap := Failure(holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE, "a.gz is cut off", "gap", "file_damaged", "topic", "files", "offset", "0")
+	m.clusterVersion = feature.SourceRepairs.Version() - 1
+	if e := m.inTermsOfFiles(gap); e != gap {
+		t.Errorf("got %v in an older cluster, want the error unchanged", e)
+	}
+	m.clusterVersion++
+	e := m.inTermsOfFiles(gap)
+	if e.Reason != holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL || e.Metadata["topic"] != "" || !m.suspends(nil, e) || m.gapOf(e) == nil {
+		t.Errorf("got %v, want an error without a topic that suspends the job until the gap is accepted", e)
+	}
+}
+
 // Interleaving 15: the path of the first savepoint is still in the program's environment.
 func TestSubmit_SavepointOfTheFirstGenerationAlone(t *testing.T) {
 	l := NewLog(t)

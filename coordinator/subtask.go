@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -317,19 +319,20 @@ func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1
 	if HasHome(j) && c.Error.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST {
 		ref.Subtask.HomeLost = true
 	}
+	cause := m.inTermsOfFiles(c.Error)
 	class := exceptionClass(c.FailureClass)
 	if c.InHand != nil && c.Error.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED && m.Has(feature.UserSnapshotFailures) {
 		class = holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER // a function has not returned
 	}
-	m.remember(ref, c.Error, class, c.TimeMs)
+	m.remember(ref, cause, class, c.TimeMs)
 	m.failTrial(j, class == holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER)
 	backingOff := anyFailed(j)
-	m.abortPending(j, Failure(c.Error.GetReason(), "a subtask failed"), c.TimeMs)
+	m.abortPending(j, Failure(cause.GetReason(), "a subtask failed"), c.TimeMs)
 	m.fence(index, ref.Subtask, holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED)
 	m.endRegion(index, ref)
 	m.touch(j)
-	if m.suspends(j, c.Error) {
-		m.suspend(index, j, nil, c.Error)
+	if m.suspends(j, cause) {
+		m.suspend(index, j, nil, cause)
 		return m.answer(ref.Subtask, nil)
 	}
 	if c.InHand != nil {
@@ -344,6 +347,24 @@ func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1
 	}
 	m.restart(index, j, c.Error, failedAt{nowMs: c.TimeMs, jitter: c.Jitter, backingOff: backingOff})
 	return m.answer(ref.Subtask, nil)
+}
+
+// inTermsOfFiles turns the gap of a file source into a source that needs a repair, because files have no topics or offsets. It
+// returns any other error unchanged.
+func (m *Machine) inTermsOfFiles(e *holdfastv1.Error) *holdfastv1.Error {
+	if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE || !isFileGap(e) || !m.Has(feature.SourceRepairs) {
+		return e
+	}
+	e = proto.CloneOf(e)
+	e.Reason = holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL
+	e.Metadata = map[string]string{"gap": e.Metadata["gap"], "source_state": "needs_repair"}
+	return e
+}
+
+// isFileGap reports whether an error says that the rest of a file cannot be read.
+func isFileGap(e *holdfastv1.Error) bool {
+	gap := e.GetMetadata()["gap"]
+	return gap == "file_changed" || gap == "file_damaged"
 }
 
 // failAll ends all attempts of a job after a failure that belongs to no single subtask, and applies the restart strategy.

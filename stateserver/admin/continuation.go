@@ -49,10 +49,11 @@ func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.Jo
 	}}, has[0].Spec.Operators, nil
 }
 
-// withKeyTypes returns a job's specification. Wherever the specification declares no key type, the result has the observed key
-// type.
-func (s *Services) withKeyTypes(d *holdfastv1.JobDescription) *holdfastv1.JobSpec {
+// toContinue returns what a new version must keep of a job's specification. Wherever the specification declares no key type, the
+// result has the observed key type. Sources that have read nothing have no topics.
+func (s *Services) toContinue(d *holdfastv1.JobDescription) *holdfastv1.JobSpec {
 	spec := proto.CloneOf(d.GetSpec())
+	snapshots.ForgetUnread(spec, d)
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		for _, k := range view.KeyTypesOf(d.GetSummary().GetJobId()) {
 			for _, o := range spec.Operators {
@@ -90,7 +91,7 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 	if continues == "" {
 		return nil
 	}
-	e := snapshots.CheckContinues(s.withKeyTypes(last), c.Spec, c.DroppedStates, c.SpecVersion)
+	e := snapshots.CheckContinues(s.toContinue(last), c.Spec, c.DroppedStates, c.SpecVersion)
 	if e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE && c.Restore.GetFrom().GetAllowNonRestoredState() {
 		return nil
 	}

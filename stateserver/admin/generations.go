@@ -47,7 +47,7 @@ func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob,
 			if c.Difference == "" {
 				c.Difference = "another release, with an equal specification"
 			}
-			c.Unfit = snapshots.CheckContinues(j.s.withKeyTypes(cur), c.Spec, r.DroppedStates, c.SpecVersion)
+			c.Unfit = snapshots.CheckContinues(j.s.toContinue(cur), c.Spec, r.DroppedStates, c.SpecVersion)
 		} else if e := j.s.fitsLast(ctx, c, cur); e != nil {
 			return nil, failure.Status(e)
 		}
@@ -97,7 +97,7 @@ func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescr
 		if err != nil {
 			return nil
 		}
-		e := snapshots.CheckContinues(j.s.withKeyTypes(cur), was.Spec, nil, j.s.node.ClusterVersion())
+		e := snapshots.CheckContinues(j.s.toContinue(cur), was.Spec, nil, j.s.node.ClusterVersion())
 		if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE {
 			return nil
 		}

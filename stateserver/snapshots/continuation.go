@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
@@ -75,9 +76,28 @@ func checkTopics(running, submitted *holdfastv1.JobSpec, dropped []string) *hold
 				continue
 			}
 			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE, fmt.Sprintf(
-				"the source %q reads the topic %q in the running job but not in the new version, which would lose its position. Keep the topic, or leave it behind with HOLDFAST_DROP_STATES=%s/* (`holdfast run --allow-drop '%s/*'`)",
-				o.Uid, topic, o.Uid, o.Uid), "operator_uid", o.Uid, "topic", topic, "drop", o.Uid+"/*")
+				"the source %[1]q reads the %[2]s %[3]q in the running job but not in the new version, which would forget how far it has read. "+
+					"Keep the %[2]s, or leave it behind with HOLDFAST_DROP_STATES=%[1]s/* (`holdfast run --allow-drop '%[1]s/*'`)",
+				o.Uid, jobspec.PlaceKind(o.Source.Connector), topic), "operator_uid", o.Uid, "topic", topic, "drop", o.Uid+"/*")
 		}
 	}
 	return nil
+}
+
+// ForgetUnread removes the topics, paths and tables from the sources of `spec` that have never read anything, so that a new version
+// may correct them. `d` describes the job that has the specification.
+func ForgetUnread(spec *holdfastv1.JobSpec, d *holdfastv1.JobDescription) {
+	read := map[string]bool{}
+	for _, t := range d.GetTotals() {
+		read[t.OperatorUid] = read[t.OperatorUid] || t.RecordsIn > 0
+	}
+	for _, s := range d.GetSubtasks() {
+		moved := slices.ContainsFunc(s.Positions, func(p *holdfastv1.Position) bool { return p.NextOffset > 0 })
+		read[s.OperatorUid] = read[s.OperatorUid] || moved
+	}
+	for _, o := range spec.GetOperators() {
+		if o.Source != nil && !read[o.Uid] {
+			o.Source.Topics = nil
+		}
+	}
 }

@@ -58,3 +58,26 @@ func TestCheckContinues(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckContinues_APathMayChangeUntilSomethingWasRead(t *testing.T) {
+	reading := func(path string) *holdfastv1.JobSpec {
+		source := &holdfastv1.SourceSpec{Connector: "filesystem", Topics: []string{path}}
+		return &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "source", Parallelism: 1, MaxParallelism: 128, Source: source}}}
+	}
+	at := func(offset int64) []*holdfastv1.SubtaskDescription {
+		return []*holdfastv1.SubtaskDescription{{OperatorUid: "source", Positions: []*holdfastv1.Position{{NextOffset: offset}}}}
+	}
+	for d, refused := range map[*holdfastv1.JobDescription]bool{
+		{}:                false,
+		{Subtasks: at(0)}: false,
+		{Subtasks: at(7)}: true,
+		{Totals: []*holdfastv1.OperatorTotals{{OperatorUid: "source", RecordsIn: 1}}}: true,
+	} {
+		running := reading("file:///a.zip")
+		ForgetUnread(running, d)
+		e := CheckContinues(running, reading("file:///a.csv"), nil, 4)
+		if (e != nil) != refused || refused && (!strings.Contains(e.Message, "reads the path") || strings.Contains(e.Message, "topic")) {
+			t.Errorf("after %v: got %v", d, e)
+		}
+	}
+}
