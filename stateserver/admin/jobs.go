@@ -161,6 +161,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	out := &holdfastv1.SubmitResponse{JobId: res.JobId, Joined: res.Joined, Spec: spec, Warnings: append(warnings, kept...), Notes: j.s.beginning(res)}
+	out.Guarantees = jobspec.Guarantees(spec)
 	sameRun, keepsState := false, false
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		out.Generation, out.ReplacesGeneration = view.GenerationOf(res.JobId)
@@ -309,6 +310,9 @@ func (j *jobService) describe(job string) (d *holdfastv1.JobDescription, e *hold
 		d.StandbySlots, d.WaitsFor = uint32(j.s.cfg.StandbySlots(view, id)), j.s.cfg.Missing(view, id)
 		j.s.cfg.DescribeFlow(view, d)
 	})
+	if d != nil {
+		d.Guarantees = jobspec.Guarantees(d.Spec)
+	}
 	return d, e
 }
 

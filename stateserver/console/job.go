@@ -147,7 +147,11 @@ func jobPage(j *job, p *page) error {
 	if len(findings) > 0 {
 		p.add(block{Notices: findings})
 	}
-	p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)}, charts)
+	p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)})
+	if len(j.GetGuarantees()) > 0 {
+		p.add(j.guaranteeTable().card())
+	}
+	p.add(charts)
 	if len(notices.Rows) > 0 {
 		p.add(block{Title: notices.Name, Anchor: "notices", Table: notices})
 	}

@@ -54,6 +54,11 @@ func TestPages_ShowTheLagAndTheSlotOfASource(t *testing.T) {
 	r.want(d, http.StatusOK, "retains 3.0 MiB of WAL")
 }
 
+func TestPages_ShowWhatASinkGuarantees(t *testing.T) {
+	r := startRig(t)
+	r.want(r.get("/jobs/j"), http.StatusOK, "may lose records: "+odd)
+}
+
 func TestPages_BadAddressesGetASentence(t *testing.T) {
 	r := startRig(t)
 	for _, c := range []struct {

@@ -113,6 +113,7 @@ func oddJob() *holdfastv1.JobDescription {
 				HotKeys: []*holdfastv1.HotKey{{Key: []byte(odd)}}}}},
 		Reason: failure, Exceptions: []*holdfastv1.ExceptionRecord{{Error: failure}}, WaitsFor: odd,
 		ReplicationSlots: []*holdfastv1.ReplicationSlot{{OperatorUid: "in", Name: odd, RetainedBytes: 3 << 20}},
+		Guarantees:       []*holdfastv1.SinkGuarantee{{OperatorUid: odd, Text: "may lose records: " + odd}},
 		Sinks:            []*holdfastv1.SinkDescription{{Id: "s", Topics: []string{odd}, Problem: failure}},
 		Processes:        []*holdfastv1.Process{{ProcessId: odd, Host: odd, Release: odd, Client: odd}},
 		Generations:      []*holdfastv1.Generation{{Number: 1, Difference: odd}},

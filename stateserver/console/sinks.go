@@ -44,6 +44,15 @@ func guarantee(s *holdfastv1.SinkSpec) string {
 	return "no guarantee"
 }
 
+// guaranteeTable says what each sink guarantees from end to end.
+func (j *job) guaranteeTable() *table {
+	t := newTable("Guarantees", "", "Sink", "*Guarantee")
+	for _, g := range j.GetGuarantees() {
+		t.add(j.operatorLink(g.GetOperatorUid()), text(plain(g.GetText())))
+	}
+	return t
+}
+
 func sinkStatus(s *holdfastv1.SinkDescription) cell {
 	switch {
 	case asks(s):

@@ -43,6 +43,8 @@ type client struct {
 	missing, refused trouble
 	// withoutGroup is source.DiscoverOptions.WithoutGroup.
 	withoutGroup bool
+	// `seeks` is set if the client finds offsets for `holdfast seek`, not for a start.
+	seeks bool
 }
 
 // `trouble` records when a possibly temporary problem began.

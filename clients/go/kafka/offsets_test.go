@@ -97,6 +97,35 @@ func TestSource_SaysWhatIsSkipped(t *testing.T) {
 	}
 }
 
+func TestSource_CountsTheRecordsBeforeAChosenStart(t *testing.T) {
+	b := threeTimes(t)
+	for _, c := range []struct {
+		start OffsetsInitializer
+		want  string
+	}{
+		{Latest(), "the source skips 5 existing records"},
+		{Offsets(map[TopicPartition]int64{part(0): 2}), "the source skips 2 existing records"},
+		{Earliest(), ""},
+	} {
+		var out strings.Builder
+		options := source.DiscoverOptions{ResolveOffsets: true, Logger: slog.New(slog.NewTextHandler(&out, nil))}
+		_, err := b.source(nil).WithStartingOffsets(c.start).DiscoverSplits(t.Context(), options)
+		if err != nil || !strings.Contains(out.String(), c.want) || c.want == "" && strings.Contains(out.String(), "skips") {
+			t.Errorf("%s: the log says %q, %v; want %q", c.start.mode, &out, err, c.want)
+		}
+	}
+}
+
+// The nodes conclude from the specification where a table starts.
+func TestSource_ATableShowsThatItStartsAtTheEnd(t *testing.T) {
+	for reset, want := range map[string]string{"latest": "group-offsets", "earliest": ""} {
+		table := NewSource("rows", Properties{"auto.offset.reset": reset}).AsTable().(*Source)
+		if got := table.spec().Properties["scan.startup.mode"]; got != want {
+			t.Errorf("%s: the table shows the start %q, want %q", reset, got, want)
+		}
+	}
+}
+
 // What a group has committed is of the job before, if that one's state is left behind.
 func TestSource_WithoutItsGroup(t *testing.T) {
 	b := threeTimes(t)

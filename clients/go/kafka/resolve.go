@@ -66,7 +66,7 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 		return err
 	}
 	var atEnd []*source.Split
-	committed := false
+	committed, passed := false, map[string]int64{}
 	for i := range splits {
 		sp := &splits[i]
 		l := logs[partitionOf(*sp)]
@@ -78,6 +78,7 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 			return fmt.Errorf("%w: the starting offset %d of %s[%d] does not exist: the partition has offsets from %d to %d", source.ErrPermanent, offset, sp.Topic, sp.Partition, l.first.offset, l.end.offset)
 		case inRange:
 			sp.StartOffset = offset
+			passed[sp.Topic] += offset - l.first.offset
 			committed = committed || o.mode == modeCommitted
 		case o.mode == modeEarliest, o.mode == modeSpecific, o.mode == modeCommitted && o.reset == ResetEarliest:
 			sp.StartOffset, sp.LeaderEpoch = l.first.offset, l.first.epoch
@@ -92,12 +93,13 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 	if committed {
 		c.log.Info("the source begins where its consumer group has committed", "source", c.source.name(), "group", c.source.properties["group.id"])
 	}
+	c.reportPassed(passed)
 	return c.startAtEnd(ctx, atEnd, logs, o.mode == modeCommitted)
 }
 
-// startAtEnd starts splits after their last readable record. If `report` is set, it logs the skipped records, because the user may
-// not expect records to be skipped.
-func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs map[TopicPartition]*partitionLog, report bool) error {
+// startAtEnd starts splits after their last readable record. `reset` is set if auto.offset.reset has chosen that start, which the
+// user may not expect.
+func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs map[TopicPartition]*partitionLog, reset bool) error {
 	var there []source.Split
 	for _, sp := range splits {
 		if logs[partitionOf(*sp)].there {
@@ -114,8 +116,10 @@ func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs ma
 		sp.StartOffset, sp.LeaderEpoch = end.offset, end.epoch
 		skipped[sp.Topic] += end.offset - logs[partitionOf(*sp)].first.offset
 	}
-	if report {
+	if reset {
 		c.reportSkipped(skipped)
+	} else {
+		c.reportPassed(skipped)
 	}
 	return nil
 }
@@ -136,6 +140,15 @@ func (c *client) reportSkipped(records map[string]int64) {
 	for _, topic := range slices.Sorted(maps.Keys(records)) {
 		if n := records[topic]; n > 0 {
 			c.log.Warn(fmt.Sprintf("the source starts at the end of %s: %d records before it are not read (auto.offset.reset=earliest reads them)", topic, n))
+		}
+	}
+}
+
+// reportPassed logs how many existing records precede a start that the program or its group has chosen.
+func (c *client) reportPassed(records map[string]int64) {
+	for _, topic := range slices.Sorted(maps.Keys(records)) {
+		if n := records[topic]; n > 0 && !c.seeks {
+			c.log.Info(fmt.Sprintf("the source skips %d existing records of %s, which precede its starting offsets", n, topic))
 		}
 	}
 }

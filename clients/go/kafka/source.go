@@ -248,6 +248,8 @@ func (s *Source) spec() source.Spec {
 	}
 	if s.starting != nil {
 		s.starting.show(p, "scan.startup")
+	} else if start, _ := s.startingOffsets(); s.table && start.reset == ResetLatest {
+		p["scan.startup.mode"] = string(start.mode) // a table that shows no start is read from the earliest offsets
 	}
 	if s.stopping != nil {
 		reset := p["auto.offset.reset"]
@@ -321,6 +323,7 @@ func (s *Source) FindOffsets(ctx context.Context, to source.Destination) ([]sour
 	if err != nil {
 		return nil, err
 	}
+	c.seeks = true
 	o := Latest()
 	switch {
 	case to.Earliest:

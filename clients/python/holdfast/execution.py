@@ -321,6 +321,8 @@ def _log_submitted(request: job.SubmitRequest, answer: job.SubmitResponse) -> No
         text = f". It is a new version, which takes over from generation {old}: `holdfast rollback {name}` goes back"
     generation = f" (generation {answer.generation}, release {request.release})" if answer.generation else ""
     log.info("job %s has the id %s%s%s", name, answer.job_id, generation, text)
+    for guarantee in answer.guarantees:
+        log.info("sink %s: %s", guarantee.operator_uid, guarantee.text)
     for note in answer.notes:
         log.info("%s", note)
     for warning in answer.warnings:

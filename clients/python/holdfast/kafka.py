@@ -75,6 +75,7 @@ class KafkaSource:
         self.on_nodes = on_nodes or "format" in given
         self.properties = {"isolation.level": "read_committed", "auto.offset.reset": "latest"} | given
         self._told_reset = "auto.offset.reset" in given
+        self._table_from_end = False
         # used instead of the group's offsets if starting_offsets is unset
         self.default_offsets: KafkaOffsetsInitializer | None = None
 
@@ -82,9 +83,12 @@ class KafkaSource:
         """Returns the source configured as the table of a join. A join needs all rows, so the source starts at the earliest
         offsets, unless the program has given starting offsets or another auto.offset.reset."""
         reset = RESET.get(self.properties["auto.offset.reset"]) if self._told_reset else "earliest"
-        if self.starting_offsets is not None or reset != "earliest":
+        if self.starting_offsets is not None or reset not in ("earliest", "latest"):
             return self
         table = copy.copy(self)
+        if reset == "latest":
+            table._table_from_end = True
+            return table
         table.properties = self.properties if self._told_reset else self.properties | {"auto.offset.reset": "earliest"}
         table.default_offsets = KafkaOffsetsInitializer.earliest()
         return table
@@ -112,6 +116,8 @@ class KafkaSource:
         if (reset := self.properties["auto.offset.reset"]) not in RESET:
             raise JobProgramError(f"auto.offset.reset is {reset!r}, but must be latest, earliest or none")
         shown = {name: self.properties[name] for name in SHOWN if name in self.properties}
+        if self._table_from_end:  # a table that shows no start is read from the earliest offsets
+            shown["scan.startup.mode"] = "group-offsets"
         for offsets, prefix in ((self.starting_offsets, "scan.startup"), (self.bounded, "scan.bounded")):
             if offsets is not None:
                 offsets.check(prefix, self.has_group)

@@ -8,6 +8,7 @@ import re
 import struct
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import partial
 from typing import Any, NamedTuple, Protocol, TypeVar
@@ -318,6 +319,7 @@ class Client:
         """Sets the start offsets of splits, either to the offsets in `wanted` or to the first offsets of the splits."""
         if not splits:
             return
+        seeks = wanted is not None
         wanted = wanted or self.source.starting_offsets or self.source.default_offsets
         wanted = wanted or KafkaOffsetsInitializer.committed_offsets(self.source.reset)
         if at_first:
@@ -326,7 +328,8 @@ class Client:
         if asked and wanted.mode == "group-offsets":
             self.log.info("source %s begins where its group %s has committed", self.uid, self.source.properties["group.id"])
         ends, lasts = self._ends(splits), self.offsets(splits, OffsetSpec.latest(), True)
-        skipped: dict[str, int] = {}
+        skipped: Counter[str] = Counter()  # by auto.offset.reset
+        passed: Counter[str] = Counter()  # by a start that the program or its group has chosen
         for split in splits:
             name = split.topic, split.partition
             low, high = firsts[name].at, ends[name].at
@@ -339,7 +342,11 @@ class Client:
             first = wanted.mode in ("earliest-offset", "specific-offsets") or wanted.reset == "earliest"
             self._start(split, asked[name] if there else firsts[name] if first else lasts[name])
             if wanted.mode == "group-offsets" and not there and not first:
-                skipped[split.topic] = skipped.get(split.topic, 0) + lasts[name].at - low
+                skipped[split.topic] += lasts[name].at - low
+            elif not seeks:
+                passed[split.topic] += split.start_offset - low
+        for topic, count in (+passed).items():
+            self.log.info("source %s skips %d existing records of %s, which precede its starting offsets", self.uid, count, topic)
         for topic, count in skipped.items():
             if count:
                 self.log.warning(

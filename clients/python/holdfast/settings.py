@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from typing import Any
+from typing import Any, TypeVar
 
 from . import config
 from ._proto import job_pb2 as job
@@ -11,6 +11,8 @@ from .errors import JobProgramError
 from .failures import Bounds
 from .policies import DEFAULT_RETRY, RecordErrors, Retry, checked
 from .timewindows import Duration, milliseconds
+
+S = TypeVar("S", bound="Settings")
 
 JOBMANAGER = "jobmanager"
 """For set_checkpoint_storage: checkpoints are kept in the replicated log, which suits small state."""
@@ -118,7 +120,7 @@ class Settings:
             self._checkpoint.mode = mode.value
         return self
 
-    def enable_exactly_once(self) -> Any:
+    def enable_exactly_once(self: S) -> S:
         """Makes the job exactly-once from end to end (pipeline.exactly-once). The job takes a checkpoint every second, Kafka
         sources start at the earliest offsets, and Kafka sinks write exactly once. Call it at any time before `execute`.
 

@@ -33,6 +33,24 @@ def test_records_that_are_skipped_at_the_start(kafka, caplog, name, properties, 
     ] * (name == "default")
 
 
+def test_records_before_a_chosen_start(kafka, caplog):
+    caplog.set_level(logging.INFO)
+    kafka.write("chosen", "a", "b", "c")
+    starts = hf.KafkaOffsetsInitializer
+    for start in (starts.latest(), starts.offsets({("chosen", 0): 2}), starts.earliest()):
+        source = hf.KafkaSource("chosen", {"bootstrap.servers": kafka.address}, starting_offsets=start)
+        source.discover(pb.DiscoverSplits(operator_uid="words", resolve_offsets=True), threading.Event())
+    assert [line for line in caplog.messages if "skips" in line] == [
+        f"source words skips {count} existing records of chosen, which precede its starting offsets" for count in (3, 2)
+    ]
+
+
+def test_a_table_shows_that_it_starts_at_the_end():
+    for reset, start in (("latest", "group-offsets"), ("earliest", None)):
+        table = hf.KafkaSource("rows", {"bootstrap.servers": "127.0.0.1:1", "auto.offset.reset": reset}).as_table()
+        assert table.spec().properties.get("scan.startup.mode") == start
+
+
 def test_starting_offsets_that_a_restore_does_not_use(kafka, caplog):
     kafka.write("restored", "a")
     source = hf.KafkaSource("restored", {"bootstrap.servers": kafka.address}, starting_offsets=hf.KafkaOffsetsInitializer.earliest())

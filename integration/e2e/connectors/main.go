@@ -1,7 +1,7 @@
 // Command connectors is the short job in Go. The tests of this package run it, and its equivalent in each other language, while they
 // kill programs, nodes and the database. It numbers the orders of each customer, and writes them to a table and to Parquet files.
 // With the variable COPIES it is the job of copies.go instead, with CONNECTOR the job of tally.go, with FOLLOW that of follow.go,
-// and with SALES that of bestsellers.go.
+// with SALES that of bestsellers.go, and with RELAY_FROM that of relay.go.
 package main
 
 import (
@@ -47,6 +47,10 @@ func main() {
 	}
 	if os.Getenv("SALES") != "" {
 		rankBestsellers()
+		return
+	}
+	if os.Getenv("RELAY_FROM") != "" {
+		relay()
 		return
 	}
 	env := holdfast.GetExecutionEnvironment()

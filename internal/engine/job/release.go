@@ -173,6 +173,9 @@ func (e *Environment) logSubmitted(job string, answer *holdfastv1.SubmitResponse
 		text = fmt.Sprintf("submitted; this is a new version, which takes over from generation %d. `holdfast rollback %s` goes back", old, job)
 	}
 	e.Log.Info(text, about...)
+	for _, g := range answer.GetGuarantees() {
+		e.Log.Info("sink " + g.GetOperatorUid() + ": " + g.GetText())
+	}
 	for _, note := range answer.GetNotes() {
 		e.Log.Info(note)
 	}

@@ -3979,7 +3979,9 @@ type SubmitResponse struct {
 	// How many streams the job needs from the program, one for each subtask. Older nodes send 0.
 	Streams uint32 `protobuf:"varint,7,opt,name=streams,proto3" json:"streams,omitempty"`
 	// Notes for the program's log about the state and positions that a new job starts with.
-	Notes         []string `protobuf:"bytes,20,rep,name=notes,proto3" json:"notes,omitempty"`
+	Notes []string `protobuf:"bytes,20,rep,name=notes,proto3" json:"notes,omitempty"`
+	// What each sink guarantees, for the program's log. Older nodes send none.
+	Guarantees    []*SinkGuarantee `protobuf:"bytes,21,rep,name=guarantees,proto3" json:"guarantees,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4070,6 +4072,78 @@ func (x *SubmitResponse) GetNotes() []string {
 	return nil
 }
 
+func (x *SubmitResponse) GetGuarantees() []*SinkGuarantee {
+	if x != nil {
+		return x.Guarantees
+	}
+	return nil
+}
+
+// SinkGuarantee says what a reader of one sink's output sees after failures. It takes the job's checkpoints and everything upstream of
+// the sink into account. Late records, and records that a policy skips, are counted in OperatorTotals instead.
+type SinkGuarantee struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sink, or an operator whose output nothing reads, such as one that prints.
+	OperatorUid string `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	// NONE: records may be lost. AT_LEAST_ONCE: records may be repeated.
+	Guarantee DeliveryGuarantee `protobuf:"varint,2,opt,name=guarantee,proto3,enum=holdfast.v1.DeliveryGuarantee" json:"guarantee,omitempty"`
+	// One line for the user: "exactly once" with its conditions, or "may lose records" or "may repeat records" with a cause and a remedy.
+	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkGuarantee) Reset() {
+	*x = SinkGuarantee{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkGuarantee) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkGuarantee) ProtoMessage() {}
+
+func (x *SinkGuarantee) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkGuarantee.ProtoReflect.Descriptor instead.
+func (*SinkGuarantee) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *SinkGuarantee) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *SinkGuarantee) GetGuarantee() DeliveryGuarantee {
+	if x != nil {
+		return x.Guarantee
+	}
+	return DeliveryGuarantee_DELIVERY_GUARANTEE_UNSPECIFIED
+}
+
+func (x *SinkGuarantee) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 type AttachRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of a job, which need not exist yet.
@@ -4082,7 +4156,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4094,7 +4168,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4107,7 +4181,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AttachRequest) GetJob() string {
@@ -4139,7 +4213,7 @@ type AttachedOperator struct {
 
 func (x *AttachedOperator) Reset() {
 	*x = AttachedOperator{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4151,7 +4225,7 @@ func (x *AttachedOperator) String() string {
 func (*AttachedOperator) ProtoMessage() {}
 
 func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4164,7 +4238,7 @@ func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedOperator.ProtoReflect.Descriptor instead.
 func (*AttachedOperator) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AttachedOperator) GetUid() string {
@@ -4208,7 +4282,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4294,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4307,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AttachResponse) GetJobs() []*AttachedJob {
@@ -4267,7 +4341,7 @@ type AttachedJob struct {
 
 func (x *AttachedJob) Reset() {
 	*x = AttachedJob{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4279,7 +4353,7 @@ func (x *AttachedJob) String() string {
 func (*AttachedJob) ProtoMessage() {}
 
 func (x *AttachedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4292,7 +4366,7 @@ func (x *AttachedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedJob.ProtoReflect.Descriptor instead.
 func (*AttachedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AttachedJob) GetJobId() string {
@@ -4338,7 +4412,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4350,7 +4424,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4363,7 +4437,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
 }
 
 type ListResponse struct {
@@ -4375,7 +4449,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4461,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4474,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListResponse) GetJobs() []*JobSummary {
@@ -4443,7 +4517,7 @@ type JobSummary struct {
 
 func (x *JobSummary) Reset() {
 	*x = JobSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4455,7 +4529,7 @@ func (x *JobSummary) String() string {
 func (*JobSummary) ProtoMessage() {}
 
 func (x *JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4468,7 +4542,7 @@ func (x *JobSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSummary.ProtoReflect.Descriptor instead.
 func (*JobSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *JobSummary) GetJobId() string {
@@ -4607,7 +4681,7 @@ type ReadHistoryRequest struct {
 
 func (x *ReadHistoryRequest) Reset() {
 	*x = ReadHistoryRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4619,7 +4693,7 @@ func (x *ReadHistoryRequest) String() string {
 func (*ReadHistoryRequest) ProtoMessage() {}
 
 func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4632,7 +4706,7 @@ func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReadHistoryRequest) GetJob() string {
@@ -4658,7 +4732,7 @@ type ReadHistoryResponse struct {
 
 func (x *ReadHistoryResponse) Reset() {
 	*x = ReadHistoryResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4670,7 +4744,7 @@ func (x *ReadHistoryResponse) String() string {
 func (*ReadHistoryResponse) ProtoMessage() {}
 
 func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4683,7 +4757,7 @@ func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReadHistoryResponse) GetSamples() []*JobSample {
@@ -4731,7 +4805,7 @@ type JobSample struct {
 
 func (x *JobSample) Reset() {
 	*x = JobSample{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4743,7 +4817,7 @@ func (x *JobSample) String() string {
 func (*JobSample) ProtoMessage() {}
 
 func (x *JobSample) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4756,7 +4830,7 @@ func (x *JobSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
 func (*JobSample) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *JobSample) GetTimeMs() int64 {
@@ -4837,7 +4911,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4849,7 +4923,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4862,7 +4936,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JobEvent) GetTimeMs() int64 {
@@ -4903,7 +4977,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4915,7 +4989,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4928,7 +5002,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -4947,7 +5021,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4959,7 +5033,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4972,7 +5046,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -5022,13 +5096,15 @@ type JobDescription struct {
 	Readings []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The replication slots of the job's sources, as the leader last saw them.
 	ReplicationSlots []*ReplicationSlot `protobuf:"bytes,150,rep,name=replication_slots,json=replicationSlots,proto3" json:"replication_slots,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// What each sink guarantees, in the order of the specification.
+	Guarantees    []*SinkGuarantee `protobuf:"bytes,160,rep,name=guarantees,proto3" json:"guarantees,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5040,7 +5116,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5053,7 +5129,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -5189,6 +5265,13 @@ func (x *JobDescription) GetReplicationSlots() []*ReplicationSlot {
 	return nil
 }
 
+func (x *JobDescription) GetGuarantees() []*SinkGuarantee {
+	if x != nil {
+		return x.Guarantees
+	}
+	return nil
+}
+
 // ReplicationSlot describes the slot through which a source follows a database.
 type ReplicationSlot struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -5206,7 +5289,7 @@ type ReplicationSlot struct {
 
 func (x *ReplicationSlot) Reset() {
 	*x = ReplicationSlot{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5218,7 +5301,7 @@ func (x *ReplicationSlot) String() string {
 func (*ReplicationSlot) ProtoMessage() {}
 
 func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5231,7 +5314,7 @@ func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationSlot.ProtoReflect.Descriptor instead.
 func (*ReplicationSlot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ReplicationSlot) GetOperatorUid() string {
@@ -5286,7 +5369,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5298,7 +5381,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5311,7 +5394,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Reading) GetId() string {
@@ -5355,7 +5438,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5367,7 +5450,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5380,7 +5463,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -5412,7 +5495,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5424,7 +5507,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5437,7 +5520,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -5494,7 +5577,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5506,7 +5589,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5519,7 +5602,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -5651,7 +5734,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5663,7 +5746,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5676,7 +5759,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -5852,7 +5935,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5864,7 +5947,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5877,7 +5960,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -6024,7 +6107,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6036,7 +6119,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6049,7 +6132,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -6128,7 +6211,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6140,7 +6223,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6153,7 +6236,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -6288,7 +6371,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6300,7 +6383,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6313,7 +6396,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -6345,7 +6428,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6357,7 +6440,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6370,7 +6453,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StateSize) GetName() string {
@@ -6428,7 +6511,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6440,7 +6523,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6453,7 +6536,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -6534,7 +6617,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6546,7 +6629,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6559,7 +6642,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -6622,7 +6705,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6634,7 +6717,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6647,7 +6730,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Position) GetTopic() string {
@@ -6720,7 +6803,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6732,7 +6815,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6745,7 +6828,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -6780,7 +6863,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6792,7 +6875,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6805,7 +6888,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -6836,7 +6919,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6848,7 +6931,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6861,7 +6944,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -6894,7 +6977,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6906,7 +6989,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6919,7 +7002,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -6940,7 +7023,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6952,7 +7035,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6965,7 +7048,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -6992,7 +7075,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7004,7 +7087,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7017,7 +7100,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -7047,7 +7130,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7059,7 +7142,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7072,7 +7155,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -7109,7 +7192,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7204,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7217,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -7176,7 +7259,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7188,7 +7271,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7201,7 +7284,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -7251,7 +7334,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7263,7 +7346,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7276,7 +7359,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -7310,7 +7393,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7322,7 +7405,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7335,7 +7418,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -7354,7 +7437,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7366,7 +7449,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7379,7 +7462,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -7398,7 +7481,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7410,7 +7493,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7423,7 +7506,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -7446,7 +7529,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7458,7 +7541,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7471,7 +7554,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -7511,7 +7594,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7523,7 +7606,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7536,7 +7619,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -7557,7 +7640,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7569,7 +7652,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7582,7 +7665,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -7616,7 +7699,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7628,7 +7711,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7641,7 +7724,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -7669,7 +7752,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7681,7 +7764,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7694,7 +7777,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -7722,7 +7805,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7734,7 +7817,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7747,7 +7830,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -7776,7 +7859,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7788,7 +7871,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7801,7 +7884,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -7838,7 +7921,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7850,7 +7933,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7863,7 +7946,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -7927,7 +8010,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7939,7 +8022,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7952,7 +8035,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -8092,7 +8175,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8104,7 +8187,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8117,7 +8200,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -8212,7 +8295,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8224,7 +8307,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8237,7 +8320,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -8393,7 +8476,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8405,7 +8488,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8418,7 +8501,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -8521,7 +8604,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8533,7 +8616,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8546,7 +8629,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -8565,7 +8648,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8577,7 +8660,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8590,7 +8673,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -8614,7 +8697,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8626,7 +8709,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8639,7 +8722,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -8678,7 +8761,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8690,7 +8773,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8703,7 +8786,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 type RedirectSinkRequest struct {
@@ -8725,7 +8808,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8737,7 +8820,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8750,7 +8833,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -8803,7 +8886,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8815,7 +8898,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8828,7 +8911,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 type DiscardOutputRequest struct {
@@ -8847,7 +8930,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8859,7 +8942,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8872,7 +8955,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -8918,7 +9001,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8930,7 +9013,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8943,7 +9026,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 type ReadOutputRequest struct {
@@ -8960,7 +9043,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8972,7 +9055,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8985,7 +9068,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -9028,7 +9111,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9040,7 +9123,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9053,7 +9136,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -9093,7 +9176,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9105,7 +9188,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9118,7 +9201,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -9160,7 +9243,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9172,7 +9255,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9185,7 +9268,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -9214,7 +9297,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9226,7 +9309,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9239,7 +9322,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -9272,7 +9355,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9284,7 +9367,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9297,7 +9380,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -9323,7 +9406,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9335,7 +9418,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9348,7 +9431,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -9402,7 +9485,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9414,7 +9497,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9427,7 +9510,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -9469,7 +9552,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9481,7 +9564,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9494,7 +9577,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -9524,7 +9607,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9536,7 +9619,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9549,7 +9632,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -9596,7 +9679,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9608,7 +9691,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9621,7 +9704,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -9706,7 +9789,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9718,7 +9801,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9731,7 +9814,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -9750,7 +9833,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9762,7 +9845,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9775,7 +9858,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -9799,7 +9882,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9811,7 +9894,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9824,7 +9907,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -9865,7 +9948,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9877,7 +9960,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9890,7 +9973,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -9908,7 +9991,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9920,7 +10003,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9933,7 +10016,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -10196,7 +10279,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\voutput_mode\x18\x04 \x01(\x0e2\x17.holdfast.v1.OutputModeR\n" +
 	"outputMode\x12\x10\n" +
 	"\x03job\x18\x05 \x01(\tR\x03job\x12#\n" +
-	"\rcheckpoint_id\x18\x06 \x01(\x04R\fcheckpointId\"\x86\x02\n" +
+	"\rcheckpoint_id\x18\x06 \x01(\x04R\fcheckpointId\"\xc2\x02\n" +
 	"\x0eSubmitResponse\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x16\n" +
 	"\x06joined\x18\x02 \x01(\bR\x06joined\x12(\n" +
@@ -10207,7 +10290,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"generation\x12/\n" +
 	"\x13replaces_generation\x18\x06 \x01(\rR\x12replacesGeneration\x12\x18\n" +
 	"\astreams\x18\a \x01(\rR\astreams\x12\x14\n" +
-	"\x05notes\x18\x14 \x03(\tR\x05notes\"^\n" +
+	"\x05notes\x18\x14 \x03(\tR\x05notes\x12:\n" +
+	"\n" +
+	"guarantees\x18\x15 \x03(\v2\x1a.holdfast.v1.SinkGuaranteeR\n" +
+	"guarantees\"\x84\x01\n" +
+	"\rSinkGuarantee\x12!\n" +
+	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12<\n" +
+	"\tguarantee\x18\x02 \x01(\x0e2\x1e.holdfast.v1.DeliveryGuaranteeR\tguarantee\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"^\n" +
 	"\rAttachRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12;\n" +
 	"\toperators\x18\x02 \x03(\v2\x1d.holdfast.v1.AttachedOperatorR\toperators\"\xa3\x01\n" +
@@ -10285,7 +10375,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fDescribeRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"A\n" +
 	"\x10DescribeResponse\x12-\n" +
-	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xdb\a\n" +
+	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\x98\b\n" +
 	"\x0eJobDescription\x121\n" +
 	"\asummary\x18\x01 \x01(\v2\x17.holdfast.v1.JobSummaryR\asummary\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12;\n" +
@@ -10308,7 +10398,10 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x05usage\x18) \x03(\v2\x12.holdfast.v1.UsageR\x05usage\x122\n" +
 	"\tprocesses\x18P \x03(\v2\x14.holdfast.v1.ProcessR\tprocesses\x121\n" +
 	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\x12J\n" +
-	"\x11replication_slots\x18\x96\x01 \x03(\v2\x1c.holdfast.v1.ReplicationSlotR\x10replicationSlots\"\xbc\x01\n" +
+	"\x11replication_slots\x18\x96\x01 \x03(\v2\x1c.holdfast.v1.ReplicationSlotR\x10replicationSlots\x12;\n" +
+	"\n" +
+	"guarantees\x18\xa0\x01 \x03(\v2\x1a.holdfast.v1.SinkGuaranteeR\n" +
+	"guarantees\"\xbc\x01\n" +
 	"\x0fReplicationSlot\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
@@ -10916,7 +11009,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 23)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 114)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -10971,99 +11064,100 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*SubmitRequest)(nil),              // 50: holdfast.v1.SubmitRequest
 	(*RestoreFrom)(nil),                // 51: holdfast.v1.RestoreFrom
 	(*SubmitResponse)(nil),             // 52: holdfast.v1.SubmitResponse
-	(*AttachRequest)(nil),              // 53: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 54: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 55: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 56: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 57: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 58: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 59: holdfast.v1.JobSummary
-	(*ReadHistoryRequest)(nil),         // 60: holdfast.v1.ReadHistoryRequest
-	(*ReadHistoryResponse)(nil),        // 61: holdfast.v1.ReadHistoryResponse
-	(*JobSample)(nil),                  // 62: holdfast.v1.JobSample
-	(*JobEvent)(nil),                   // 63: holdfast.v1.JobEvent
-	(*DescribeRequest)(nil),            // 64: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 65: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 66: holdfast.v1.JobDescription
-	(*ReplicationSlot)(nil),            // 67: holdfast.v1.ReplicationSlot
-	(*Reading)(nil),                    // 68: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 69: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 70: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 71: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 72: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 73: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 74: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 75: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 76: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 77: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 78: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 79: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 80: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 81: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 82: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 83: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 84: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 85: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 86: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 87: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 88: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 89: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 90: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 91: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 92: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 93: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 94: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 95: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 96: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 97: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 98: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 99: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 100: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 101: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 102: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 103: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 104: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 105: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 106: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 107: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 108: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 109: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 110: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 111: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 112: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 113: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 114: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 115: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 116: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 117: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 118: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 119: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 120: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 121: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 122: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 123: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 124: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 125: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 126: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 127: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 128: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 129: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 130: holdfast.v1.BuiltIn.PropertiesEntry
-	nil,                                // 131: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 132: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 133: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 134: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 135: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 136: holdfast.v1.Error
-	(*Usage)(nil),                      // 137: holdfast.v1.Usage
-	(*Process)(nil),                    // 138: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 139: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 140: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 141: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 142: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 143: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 144: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 145: holdfast.v1.ReadLogsResponse
+	(*SinkGuarantee)(nil),              // 53: holdfast.v1.SinkGuarantee
+	(*AttachRequest)(nil),              // 54: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 55: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 56: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 57: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 58: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 59: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 60: holdfast.v1.JobSummary
+	(*ReadHistoryRequest)(nil),         // 61: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 62: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 63: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 64: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 65: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 66: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 67: holdfast.v1.JobDescription
+	(*ReplicationSlot)(nil),            // 68: holdfast.v1.ReplicationSlot
+	(*Reading)(nil),                    // 69: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 70: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 71: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 72: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 73: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 74: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 75: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 76: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 77: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 78: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 79: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 80: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 81: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 82: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 83: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 84: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 85: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 86: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 87: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 88: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 89: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 90: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 91: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 92: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 93: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 94: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 95: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 96: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 97: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 98: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 99: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 100: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 101: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 102: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 103: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 104: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 105: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 106: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 107: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 108: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 109: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 110: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 111: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 112: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 113: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 114: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 115: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 116: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 117: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 118: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 119: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 120: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 121: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 122: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 123: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 124: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 125: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 126: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 127: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 128: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 129: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 130: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 131: holdfast.v1.BuiltIn.PropertiesEntry
+	nil,                                // 132: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 133: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 134: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 135: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 136: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 137: holdfast.v1.Error
+	(*Usage)(nil),                      // 138: holdfast.v1.Usage
+	(*Process)(nil),                    // 139: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 140: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 141: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 142: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 143: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 144: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 145: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 146: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	24,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -11080,7 +11174,7 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	31,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
 	26,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
 	25,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
-	130, // 14: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
+	131, // 14: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
 	1,   // 15: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
 	27,  // 16: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
 	28,  // 17: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
@@ -11093,10 +11187,10 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	36,  // 24: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	5,   // 25: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	6,   // 26: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	131, // 27: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	132, // 27: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
 	40,  // 28: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
 	7,   // 29: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	132, // 30: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	133, // 30: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
 	42,  // 31: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
 	10,  // 32: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
 	8,   // 33: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
@@ -11105,148 +11199,151 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	46,  // 36: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
 	48,  // 37: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
 	47,  // 38: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	133, // 39: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	134, // 39: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
 	23,  // 40: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
 	51,  // 41: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
 	14,  // 42: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
 	13,  // 43: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
 	23,  // 44: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	54,  // 45: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	32,  // 46: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	35,  // 47: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	56,  // 48: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	24,  // 49: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
-	0,   // 50: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	59,  // 51: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
-	11,  // 52: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	62,  // 53: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
-	63,  // 54: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
-	11,  // 55: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
-	15,  // 56: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	78,  // 57: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
-	66,  // 58: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	59,  // 59: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	23,  // 60: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	73,  // 61: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	136, // 62: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	78,  // 63: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	79,  // 64: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	72,  // 65: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	71,  // 66: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	70,  // 67: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	29,  // 68: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	34,  // 69: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	137, // 70: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	138, // 71: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	68,  // 72: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	67,  // 73: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
-	69,  // 74: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	16,  // 75: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	136, // 76: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	136, // 77: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	42,  // 78: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
-	12,  // 79: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	80,  // 80: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	77,  // 81: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	75,  // 82: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	74,  // 83: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	76,  // 84: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	29,  // 85: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	139, // 86: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	136, // 87: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	17,  // 88: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 89: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 90: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	18,  // 91: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	102, // 92: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	136, // 93: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	102, // 94: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	79,  // 95: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	100, // 96: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	102, // 97: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	99,  // 98: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	101, // 99: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	101, // 100: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	101, // 101: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	19,  // 102: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	20,  // 103: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	104, // 104: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	136, // 105: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	21,  // 106: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	22,  // 107: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	136, // 108: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	80,  // 109: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	105, // 110: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	103, // 111: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	34,  // 112: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	29,  // 113: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	66,  // 114: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	134, // 115: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	135, // 116: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	124, // 117: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	123, // 118: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	125, // 119: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	80,  // 120: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	127, // 121: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	50,  // 122: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	53,  // 123: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	57,  // 124: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	64,  // 125: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	60,  // 126: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	81,  // 127: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	83,  // 128: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	89,  // 129: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	87,  // 130: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	91,  // 131: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	85,  // 132: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	93,  // 133: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	95,  // 134: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	97,  // 135: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	106, // 136: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	140, // 137: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	141, // 138: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	142, // 139: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	108, // 140: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	110, // 141: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	112, // 142: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	114, // 143: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	116, // 144: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	118, // 145: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	120, // 146: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	121, // 147: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	128, // 148: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	52,  // 149: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	55,  // 150: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	58,  // 151: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	65,  // 152: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	61,  // 153: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	82,  // 154: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	84,  // 155: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	90,  // 156: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	88,  // 157: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	92,  // 158: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	86,  // 159: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	94,  // 160: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	96,  // 161: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	98,  // 162: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	107, // 163: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	143, // 164: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	144, // 165: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	145, // 166: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	109, // 167: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	111, // 168: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	113, // 169: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	115, // 170: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	117, // 171: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	119, // 172: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	126, // 173: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	122, // 174: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	129, // 175: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	149, // [149:176] is the sub-list for method output_type
-	122, // [122:149] is the sub-list for method input_type
-	122, // [122:122] is the sub-list for extension type_name
-	122, // [122:122] is the sub-list for extension extendee
-	0,   // [0:122] is the sub-list for field type_name
+	53,  // 45: holdfast.v1.SubmitResponse.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	7,   // 46: holdfast.v1.SinkGuarantee.guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	55,  // 47: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	32,  // 48: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	35,  // 49: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	57,  // 50: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	24,  // 51: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	0,   // 52: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
+	60,  // 53: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	11,  // 54: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
+	63,  // 55: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	64,  // 56: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	11,  // 57: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	15,  // 58: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	79,  // 59: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	67,  // 60: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	60,  // 61: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	23,  // 62: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	74,  // 63: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	137, // 64: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	79,  // 65: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	80,  // 66: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	73,  // 67: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	72,  // 68: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	71,  // 69: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	29,  // 70: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	34,  // 71: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	138, // 72: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	139, // 73: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	69,  // 74: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	68,  // 75: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
+	53,  // 76: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	70,  // 77: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	16,  // 78: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	137, // 79: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	137, // 80: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	42,  // 81: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	12,  // 82: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	81,  // 83: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	78,  // 84: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	76,  // 85: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	75,  // 86: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	77,  // 87: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	29,  // 88: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	140, // 89: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	137, // 90: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	17,  // 91: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 92: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 93: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	18,  // 94: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	103, // 95: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	137, // 96: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	103, // 97: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	80,  // 98: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	101, // 99: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	103, // 100: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	100, // 101: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	102, // 102: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	102, // 103: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	102, // 104: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	19,  // 105: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	20,  // 106: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	105, // 107: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	137, // 108: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	21,  // 109: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	22,  // 110: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	137, // 111: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	81,  // 112: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	106, // 113: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	104, // 114: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	34,  // 115: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	29,  // 116: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	67,  // 117: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	135, // 118: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	136, // 119: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	125, // 120: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	124, // 121: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	126, // 122: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	81,  // 123: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	128, // 124: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	50,  // 125: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	54,  // 126: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	58,  // 127: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	65,  // 128: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	61,  // 129: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	82,  // 130: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	84,  // 131: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	90,  // 132: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	88,  // 133: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	92,  // 134: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	86,  // 135: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	94,  // 136: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	96,  // 137: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	98,  // 138: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	107, // 139: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	141, // 140: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	142, // 141: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	143, // 142: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	109, // 143: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	111, // 144: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	113, // 145: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	115, // 146: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	117, // 147: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	119, // 148: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	121, // 149: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	122, // 150: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	129, // 151: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	52,  // 152: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	56,  // 153: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	59,  // 154: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	66,  // 155: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	62,  // 156: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	83,  // 157: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	85,  // 158: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	91,  // 159: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	89,  // 160: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	93,  // 161: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	87,  // 162: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	95,  // 163: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	97,  // 164: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	99,  // 165: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	108, // 166: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	144, // 167: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	145, // 168: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	146, // 169: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	110, // 170: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	112, // 171: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	114, // 172: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	116, // 173: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	118, // 174: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	120, // 175: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	127, // 176: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	123, // 177: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	130, // 178: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	152, // [152:179] is the sub-list for method output_type
+	125, // [125:152] is the sub-list for method input_type
+	125, // [125:125] is the sub-list for extension type_name
+	125, // [125:125] is the sub-list for extension extendee
+	0,   // [0:125] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -11263,14 +11360,14 @@ func file_holdfast_v1_job_proto_init() {
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[36].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[39].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[44].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[52].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[57].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[82].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[92].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[101].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[37].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[40].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[45].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[53].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[58].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[83].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[93].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[102].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -11282,7 +11379,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      23,
-			NumMessages:   113,
+			NumMessages:   114,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

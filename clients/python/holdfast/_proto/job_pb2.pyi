@@ -772,7 +772,7 @@ class RestoreFrom(_message.Message):
     def __init__(self, path: _Optional[str] = ..., allow_non_restored_state: _Optional[bool] = ..., claim_mode: _Optional[_Union[ClaimMode, str]] = ..., output_mode: _Optional[_Union[OutputMode, str]] = ..., job: _Optional[str] = ..., checkpoint_id: _Optional[int] = ...) -> None: ...
 
 class SubmitResponse(_message.Message):
-    __slots__ = ("job_id", "joined", "spec", "warnings", "generation", "replaces_generation", "streams", "notes")
+    __slots__ = ("job_id", "joined", "spec", "warnings", "generation", "replaces_generation", "streams", "notes", "guarantees")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     JOINED_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
@@ -781,6 +781,7 @@ class SubmitResponse(_message.Message):
     REPLACES_GENERATION_FIELD_NUMBER: _ClassVar[int]
     STREAMS_FIELD_NUMBER: _ClassVar[int]
     NOTES_FIELD_NUMBER: _ClassVar[int]
+    GUARANTEES_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     joined: bool
     spec: JobSpec
@@ -789,7 +790,18 @@ class SubmitResponse(_message.Message):
     replaces_generation: int
     streams: int
     notes: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, job_id: _Optional[str] = ..., joined: _Optional[bool] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., warnings: _Optional[_Iterable[str]] = ..., generation: _Optional[int] = ..., replaces_generation: _Optional[int] = ..., streams: _Optional[int] = ..., notes: _Optional[_Iterable[str]] = ...) -> None: ...
+    guarantees: _containers.RepeatedCompositeFieldContainer[SinkGuarantee]
+    def __init__(self, job_id: _Optional[str] = ..., joined: _Optional[bool] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., warnings: _Optional[_Iterable[str]] = ..., generation: _Optional[int] = ..., replaces_generation: _Optional[int] = ..., streams: _Optional[int] = ..., notes: _Optional[_Iterable[str]] = ..., guarantees: _Optional[_Iterable[_Union[SinkGuarantee, _Mapping]]] = ...) -> None: ...
+
+class SinkGuarantee(_message.Message):
+    __slots__ = ("operator_uid", "guarantee", "text")
+    OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
+    GUARANTEE_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    operator_uid: str
+    guarantee: DeliveryGuarantee
+    text: str
+    def __init__(self, operator_uid: _Optional[str] = ..., guarantee: _Optional[_Union[DeliveryGuarantee, str]] = ..., text: _Optional[str] = ...) -> None: ...
 
 class AttachRequest(_message.Message):
     __slots__ = ("job", "operators")
@@ -946,7 +958,7 @@ class DescribeResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[JobDescription, _Mapping]] = ...) -> None: ...
 
 class JobDescription(_message.Message):
-    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "key_types", "owner", "usage", "processes", "readings", "replication_slots")
+    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "key_types", "owner", "usage", "processes", "readings", "replication_slots", "guarantees")
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -966,6 +978,7 @@ class JobDescription(_message.Message):
     PROCESSES_FIELD_NUMBER: _ClassVar[int]
     READINGS_FIELD_NUMBER: _ClassVar[int]
     REPLICATION_SLOTS_FIELD_NUMBER: _ClassVar[int]
+    GUARANTEES_FIELD_NUMBER: _ClassVar[int]
     summary: JobSummary
     spec: JobSpec
     subtasks: _containers.RepeatedCompositeFieldContainer[SubtaskDescription]
@@ -985,7 +998,8 @@ class JobDescription(_message.Message):
     processes: _containers.RepeatedCompositeFieldContainer[_probe_pb2.Process]
     readings: _containers.RepeatedCompositeFieldContainer[Reading]
     replication_slots: _containers.RepeatedCompositeFieldContainer[ReplicationSlot]
-    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ..., processes: _Optional[_Iterable[_Union[_probe_pb2.Process, _Mapping]]] = ..., readings: _Optional[_Iterable[_Union[Reading, _Mapping]]] = ..., replication_slots: _Optional[_Iterable[_Union[ReplicationSlot, _Mapping]]] = ...) -> None: ...
+    guarantees: _containers.RepeatedCompositeFieldContainer[SinkGuarantee]
+    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ..., processes: _Optional[_Iterable[_Union[_probe_pb2.Process, _Mapping]]] = ..., readings: _Optional[_Iterable[_Union[Reading, _Mapping]]] = ..., replication_slots: _Optional[_Iterable[_Union[ReplicationSlot, _Mapping]]] = ..., guarantees: _Optional[_Iterable[_Union[SinkGuarantee, _Mapping]]] = ...) -> None: ...
 
 class ReplicationSlot(_message.Message):
     __slots__ = ("operator_uid", "name", "retained_bytes", "safe_bytes", "problem")

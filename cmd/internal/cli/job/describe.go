@@ -115,6 +115,9 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	if v.CheckpointsHeld != "" {
 		a.WriteField(w, "", "%s", v.CheckpointsHeld)
 	}
+	for _, g := range v.Guarantees {
+		a.WriteField(w, "sink", "%s: %s", g.OperatorUID, g.Text)
+	}
 	if v.WaitsFor != "" {
 		a.WriteField(w, "waits for", "%s", v.WaitsFor)
 	}

@@ -78,6 +78,20 @@ type operatorView struct {
 	countsBytes bool
 }
 
+// guaranteeView says what a sink guarantees from end to end.
+type guaranteeView struct {
+	OperatorUID string `json:"operator_uid"`
+	Guarantee   string `json:"guarantee"`
+	Text        string `json:"text"`
+}
+
+func viewGuarantees(all []*holdfastv1.SinkGuarantee) (views []guaranteeView) {
+	for _, g := range all {
+		views = append(views, guaranteeView{g.GetOperatorUid(), strings.TrimPrefix(g.GetGuarantee().String(), "DELIVERY_GUARANTEE_"), g.GetText()})
+	}
+	return views
+}
+
 type descriptionView struct {
 	view.Job
 	CheckpointIntervalMs uint64          `json:"checkpoint_interval_ms"`
@@ -96,6 +110,8 @@ type descriptionView struct {
 	Sources []jobview.Source `json:"sources,omitempty"`
 	// WaitsFor says what the job needs from its programs before it can run.
 	WaitsFor string `json:"waits_for,omitempty"`
+	// Guarantees has an entry for each sink, including those that print.
+	Guarantees []guaranteeView `json:"guarantees,omitempty"`
 	// Sinks lists the exactly-once sinks.
 	Sinks []view.Sink `json:"sinks,omitempty"`
 	// Flow has an entry for each chain, named after the chain's first operator. SlowestOperator names the chain that the other
@@ -129,7 +145,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 		Job: view.JobOf(d.GetSummary()), Reason: view.ErrorOf(d.GetReason()),
 		CheckpointIntervalMs: d.GetSpec().GetCheckpoint().GetIntervalMs(),
 		CheckpointCounts:     view.CountsOf(d.GetCheckpointCounts()), StandbySlots: d.GetStandbySlots(), WaitsFor: d.GetWaitsFor(),
-		Progress: readprogress.Of(d), Sources: jobview.Sources(d),
+		Progress: readprogress.Of(d), Sources: jobview.Sources(d), Guarantees: viewGuarantees(d.GetGuarantees()),
 		Owner: d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
 	}
 	if v.CheckpointIntervalMs > 0 {
