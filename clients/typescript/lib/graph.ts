@@ -5,6 +5,7 @@ import { type DeepPartial, type Input, Step } from "./generated/simple.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import type { OperatorOptions, RecordErrorAction } from "./options.js"
 import { recordErrors } from "./policyspec.js"
+import { uidsOf } from "./uids.js"
 
 export type Edge = Partial<Input> & { from: Vertex }
 export type Next<T> = (value: T, at: Instance) => Pending
@@ -32,7 +33,7 @@ export class Vertex {
    * necessary.
    */
   constructor(
-    readonly step: DeepPartial<Step> & { uid: string; onRecordError?: RecordErrorAction },
+    readonly step: DeepPartial<Step> & { uid: string; unnamed?: boolean; onRecordError?: RecordErrorAction },
     readonly edges: Edge[],
     readonly keeps = true,
   ) {
@@ -99,6 +100,7 @@ export class Tap<T> {
 /** Returns the fields of a step that come from its options. */
 export const placed = (options: OperatorOptions, uid: string) => ({
   uid: options.uid ?? uid,
+  unnamed: options.uid === undefined,
   parallelism: options.parallelism,
   maxParallelism: options.maxParallelism,
   onRecordError: options.onRecordError,
@@ -140,14 +142,15 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
   const found = new Set(ends)
   for (const vertex of found) for (const neighbour of vertex.neighbours.concat(vertex.fold ?? [])) found.add(neighbour)
   const all = [...found].sort((a, b) => a.order - b.order)
-  const uids = new Set<string>()
-  for (const { step } of all.filter((vertex) => vertex.keeps)) {
-    if (uids.has(step.uid)) throw new TypeError(`two operators have the uid "${step.uid}": give each its own with the option uid`)
-    uids.add(step.uid)
-  }
-  const steps = all.map(({ step, edges, keeps, fold }, index) => {
+  const keeping = all.filter((vertex) => vertex.keeps)
+  const kept = uidsOf(keeping.map(({ step }) => step))
+  const uids = new Set(kept)
+  const uidOf = (vertex: Vertex): string =>
+    vertex.decodes ? `${uidOf(vertex.decodes)}-functions` : (kept[keeping.indexOf(vertex)] ?? vertex.step.uid)
+  const steps = all.map((vertex, index) => {
+    const { step, edges, keeps, fold } = vertex
     if (step.window && fold) step.window.fold = all.indexOf(fold)
-    const uid = !keeps && uids.has(step.uid) ? `${step.uid}-${index}` : step.uid
+    const uid = !keeps && uids.has(uidOf(vertex)) ? `${uidOf(vertex)}-${index}` : uidOf(vertex)
     uids.add(uid)
     const onError = recordErrors(step.onRecordError)
     return Step.fromPartial({ ...step, uid, onError, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
@@ -155,7 +158,7 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
   const works = all.map((vertex, index) => {
     const [{ work, step, joined }, uid] = [vertex, steps[index]?.uid ?? ""]
     const owner = vertex.decodes ?? all.find((window) => window.fold === vertex)
-    const functions = [owner?.step.uid ?? uid, ...joined.map((name) => claim(name, uids))]
+    const functions = [owner ? uidOf(owner) : uid, ...joined.map((name) => claim(name, uids))]
     return work && { ...work, uid, functions, policy: step.onRecordError, jobPolicy: ofJob }
   })
   return { steps, works }

@@ -5,7 +5,10 @@ import type { UntypedRow } from "./rows.js"
 
 /** The options that every operator accepts. */
 export interface OperatorOptions {
-  /** The id under which state and positions are stored. It must stay the same from one version of a program to the next. */
+  /**
+   * The id under which state and positions are stored. It must stay the same from one version of a program to the next. The default
+   * is the kind of operator, such as `window`. Further operators of that kind are named after what they do: `window-1d-count`.
+   */
   uid?: string
   parallelism?: number
   /** The number of key groups. */

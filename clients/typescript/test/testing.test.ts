@@ -313,3 +313,24 @@ export function types(): hf.Stream<number> {
     return order.at ? count.get() : undefined
   })
 }
+
+test("operators without uids are named after what they do, and the first of a kind keeps the default", () => {
+  const days = words().window({ size: 86_400_000 }).count()
+  const visits = days.keyBy((day) => day.key)
+  const sessions = visits.window({ gap: 90_000 }).sum((day) => day.value)
+  days.toKafka(kafka)
+  const sink = sessions.toFiles({ path: "out/Long Sessions", format: hf.jsonLines() })
+  for (const _ of ["once", "again"]) {
+    const uids = sink.job({ name: "plan" }).plan.steps.map((step) => step.uid)
+    assert.deepEqual(uids.slice(2), [
+      "window",
+      "window-functions",
+      "window-gap-90s-sum",
+      "window-gap-90s-sum-functions",
+      "sink",
+      "sink-long-sessions",
+    ])
+  }
+  visits.window({ size: 86_400_000 }).count().print()
+  assert.throws(() => sink.job({ name: "plan" }), /two operators have the uid "window"/)
+})
