@@ -30,6 +30,12 @@ func ForBoundedOutOfOrderness[T any](most time.Duration) WatermarkStrategy[T] {
 // ForMonotonousTimestamps returns a strategy for values whose timestamps never decrease within a split.
 func ForMonotonousTimestamps[T any]() WatermarkStrategy[T] { return WatermarkStrategy[T]{} }
 
+// NoWatermarks returns the strategy of a source that has none, to which you can add a timestamp assigner. Files and tables then
+// hold event time back until they are read, so none of their rows is late. Records of Kafka may be 5 seconds out of order.
+func NoWatermarks[T any]() WatermarkStrategy[T] {
+	return WatermarkStrategy[T]{settings: chain.NoWatermarks()}
+}
+
 // WithTimestampAssigner takes timestamps from the values instead of from the source records.
 func (w WatermarkStrategy[T]) WithTimestampAssigner(assigner TimestampAssigner[T]) WatermarkStrategy[T] {
 	w.assigner = assigner

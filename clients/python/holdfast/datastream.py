@@ -10,7 +10,7 @@ from ._proto import job_pb2 as job
 from .asynccalls import AsyncMap
 from .builtin import Builtin
 from .calls import ASYNC_CAPACITY, columns, each
-from .changes import changed_type, has_fields, table_key
+from .changes import table_key
 from .codec import SCALARS
 from .committed import Committed, CommittedSink
 from .connectorsink import ConnectorSink, RowOutput, RowsCrossing, SerializedRow
@@ -31,6 +31,7 @@ from .policies import Errors, RecordErrors, checked
 from .rolling import Position, Rolling, by_field, of_field
 from .sinks import Lines, Output, timed
 from .stages import Stage
+from .streamtypes import as_dataclass, check_field, result_of, table_row
 from .task import Task
 from .through import KafkaTopic, through
 from .timewindows import Duration, milliseconds
@@ -134,7 +135,9 @@ class DataStream:
 
     def map(self, function: Any, uid: str = "") -> DataStream:
         """Applies a MapFunction, or a function that turns each value into another one."""
-        return operate(self._env, "Map", function, uid, self._inputs)
+        mapped = operate(self._env, "Map", function, uid, self._inputs)
+        mapped._node.annotated = result_of(function)
+        return mapped
 
     def map_async(
         self, function: Any, uid: str = "", *, capacity: int = ASYNC_CAPACITY, timeout: Duration = 60_000, retries: int = 0,
@@ -157,6 +160,7 @@ class DataStream:
         kept = operate(self._env, "Filter", function, uid, self._inputs)
         if all(given.node.row_type for given in self._inputs):
             kept._node.row_type = self._type()
+        kept._node.annotated = self._type() or self._annotated()
         return kept
 
     def flat_map(self, function: Any, uid: str = "") -> DataStream:
@@ -256,7 +260,7 @@ class DataStream:
     def _all(self, windows: Any) -> WindowedStream[DataStream]:
         keyed = DataStream(self._env, self._node, self._without_keys()).key_by(_none)
         return WindowedStream(
-            lambda operator, uid: keyed.process(operator, uid).set_parallelism(1), windows, False, self._type(),
+            lambda operator, uid: keyed.process(operator, uid).set_parallelism(1), windows, False, self._stored_type(),
             lambda call, uid: keyed._built_in(call, uid).set_parallelism(1),
         )
 
@@ -264,6 +268,15 @@ class DataStream:
         """Returns the type of the values, if the program has declared it."""
         found = [given.tag.type if given.tag else given.node.type or given.node.row_type for given in self._inputs]
         return found[0] if all(type_ == found[0] for type_ in found) else None
+
+    def _annotated(self) -> Any:
+        """Returns the type of the values according to the annotations of the functions that make them."""
+        found = [None if given.tag else given.node.annotated for given in self._inputs]
+        return found[0] if all(type_ == found[0] for type_ in found) else None
+
+    def _stored_type(self) -> Any:
+        """Returns the type with which an operator stores the values."""
+        return self._type() or as_dataclass(self._annotated())
 
     def rebalance(self) -> DataStream:
         """Distributes the values round-robin among the subtasks of the next operator."""
@@ -384,7 +397,8 @@ class KeyedStream(DataStream):
     def __init__(self, stream: DataStream, selector: Callable[[Any], Any], partitioning: Any, key_type: Any = None) -> None:
         selector = getattr(selector, "get_key", selector)  # PyFlink's KeySelector
         if not callable(selector):
-            raise JobProgramError("key_by needs a function")
+            example = f"lambda value: value.{selector}" if isinstance(selector, str) else "lambda value: value.id"
+            raise JobProgramError(f"key_by needs a function, such as {example}")
         known = isinstance(selector, type) and selector in SCALARS  # a function's key type is known only at its first key
         more: dict[str, Any] = {"selector": selector, "key_type": SCALARS[selector].name if known else ""}  # type: ignore[index]
         more |= {"key_class": None} if key_type is None else {"key_class": key_type, "key_type": declared_type(key_type)}
@@ -420,7 +434,7 @@ class KeyedStream(DataStream):
     def reduce(self, function: Any, type: Any = None, uid: str = "") -> DataStream:
         """Combines each value with its key's result so far, using a ReduceFunction or a plain function, and emits the new
         result. `type` is the type of the values, as for a state; it defaults to the type given to `returns`."""
-        reduced = operate(self._env, "Map", Rolling(function, type or self._type()), uid, self._inputs)
+        reduced = operate(self._env, "Map", Rolling(function, type or self._stored_type()), uid, self._inputs)
         reduced._node.type = type or self._type()
         return reduced
 
@@ -428,24 +442,28 @@ class KeyedStream(DataStream):
         """Keeps a running sum of one field for each key. For each value, the operator emits the key's first value, with the sum
         so far in that field. The field is an index of a tuple or list, a key of a dict, or the name of an attribute; 0 also
         stands for a plain number."""
-        return self.reduce(of_field("sum", position_to_sum), uid=uid)
+        return self._roll(of_field, "sum", position_to_sum, uid)
 
     def min(self, position_to_min: Position = 0, uid: str = "") -> DataStream:
         """Like `sum`, with the smallest value of the field so far."""
-        return self.reduce(of_field("min", position_to_min), uid=uid)
+        return self._roll(of_field, "min", position_to_min, uid)
 
     def max(self, position_to_max: Position = 0, uid: str = "") -> DataStream:
         """Like `sum`, with the greatest value of the field so far."""
-        return self.reduce(of_field("max", position_to_max), uid=uid)
+        return self._roll(of_field, "max", position_to_max, uid)
 
     def min_by(self, position_to_min_by: Position = 0, uid: str = "") -> DataStream:
         """For each value, emits the value with the smallest field seen so far for the same key. On a tie, the first value wins.
         """
-        return self.reduce(by_field("min_by", position_to_min_by), uid=uid)
+        return self._roll(by_field, "min_by", position_to_min_by, uid)
 
     def max_by(self, position_to_max_by: Position = 0, uid: str = "") -> DataStream:
         """Like `min_by`, with the value whose field is the greatest so far."""
-        return self.reduce(by_field("max_by", position_to_max_by), uid=uid)
+        return self._roll(by_field, "max_by", position_to_max_by, uid)
+
+    def _roll(self, combine: Callable[[str, Position], Any], name: str, position: Position, uid: str) -> DataStream:
+        check_field(name, self._stored_type(), position)
+        return self.reduce(combine(name, position), uid=uid)
 
     def distinct(self, ttl: Duration, uid: str = "") -> DataStream:
         """Drops a value if another value with the same key occurred less than `ttl` earlier in event time. A dropped value also
@@ -466,12 +484,12 @@ class KeyedStream(DataStream):
 
     def window(self, window_assigner: WindowAssigner) -> WindowedStream[DataStream]:
         """Puts the values of each key into windows, such as TumblingEventTimeWindows.of(timedelta(minutes=1))."""
-        return WindowedStream(self.process, window_assigner, True, self._type(), self._built_in)
+        return WindowedStream(self.process, window_assigner, True, self._stored_type(), self._built_in)
 
     def count_window(self, size: int, slide: int = 0) -> WindowedStream[DataStream]:
         """Puts the values of each key into windows of a fixed count. A new window starts after every `slide` values, or by
         default when the previous window is full."""
-        return WindowedStream(self.process, count_windows(size, slide), True, self._type(), self._built_in)
+        return WindowedStream(self.process, count_windows(size, slide), True, self._stored_type(), self._built_in)
 
     def join(self, other: KeyedStream, how: str = "inner") -> JoinedStreams[DataStream]:
         """Joins values of both streams with the same key that are in the same window:
@@ -507,10 +525,11 @@ class KeyedStream(DataStream):
         The function gets the value and the row, and returns one value or yields any number. With how="left", a value without a
         row is passed with None. The row is the newest one or, with `as_of`, the one that was current at the value's timestamp.
         With `as_of`, `late_output` gets the values that are behind the watermark. `row_type` is the type of the rows, as for a
-        state."""
-        selector, declared = table._inputs[0].selector if isinstance(table, KeyedStream) else None, table._type()
-        row_type = row_type or changed_type(declared) or (declared if selector and has_fields(declared) else None)
-        join = replace(join_of(function, how, (self._type(), row_type), late_output), table_key=selector)
+        state. By default it comes from the type of `table`, or from the annotation of the function's second parameter."""
+        selector = table._inputs[0].selector if isinstance(table, KeyedStream) else None
+        row_type = row_type or table_row(table._type() or table._annotated(), function, selector is not None)
+        value_type = self._stored_type() if as_of else self._type()  # a released job may have values that never had to wait
+        join = replace(join_of(function, how, (value_type, row_type), late_output), table_key=selector)
         for given in table._inputs:
             for source in source_nodes(given.node):
                 source.is_table = True
@@ -524,7 +543,7 @@ class KeyedStream(DataStream):
     def _with_other(self, other: KeyedStream) -> tuple[Callable[[Any, str], DataStream], tuple[Any, Any]]:
         if not isinstance(other, KeyedStream):
             raise JobProgramError(f"streams are joined by their keys: use key_by on the other one too; got {other!r}")
-        return ConnectedStreams(self._env, self, other).process, (self._type(), other._type())
+        return ConnectedStreams(self._env, self, other).process, (self._stored_type(), other._stored_type())
 
 
 class _Returned(DataStream):

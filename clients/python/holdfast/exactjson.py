@@ -264,7 +264,10 @@ class ExactJson:
                 self._lose(kind, base)
                 return self.raw(made)
         has_fields = any(hasattr(kind, name) for name in ("__dataclass_fields__", "model_fields", "__struct_fields__"))
-        advice = " unless the type of the state names this class" if has_fields or issubclass(kind, Enum) else ""
+        advice = (
+            " unless the type of the state names this class: declare the type in the state's descriptor, as `accumulator_type`"
+            f" or `row_type`, or with returns({kind.__name__}) on the stream before a window or a join"
+        ) if has_fields or issubclass(kind, Enum) else ""
         raise Unkept(f"a {kind.__name__} cannot be kept{advice}", value)
 
     def _lose(self, kind: type, base: type) -> None:

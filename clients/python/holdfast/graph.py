@@ -79,6 +79,7 @@ class Node:
     keys: Codec | None = None  # for an attached operator, the codec of the keys that arrive
     elsewhere: job.Operator | None = None  # the specification of an operator that another program runs
     built_in: job.BuiltIn | None = None  # names an operator that the nodes run
+    annotated: Any = None  # the type of the values, according to the annotation of the function
     watermarks: WatermarkStrategy | None = None  # the watermark strategy of a source, if set
     assigner: Any = None  # assigns timestamps to the source's records from this operator's output
     is_table: bool = False  # a source that is read to its end before time advances

@@ -140,8 +140,8 @@ def _step(node: Node, whole: bool) -> simple.Step:
         return simple.Step(uid=node.uid, program_source=polled)
     if isinstance(source, ConnectorSource):
         rows = simple.ConnectorSource(
-            connector=source.connector, paths=source.paths, properties=source.properties, watermarks=watermarks,
-            row_type=source.row_type,
+            connector=source.connector, paths=source.paths, properties=source.properties,
+            watermarks=watermarks if node.watermarks and node.watermarks._sets_order() else None, row_type=source.row_type,
         )
         return simple.Step(uid=node.uid, connector_source=rows)
     kafka = simple.KafkaSource(

@@ -44,6 +44,17 @@ class WatermarkStrategy:
     quiet: timedelta | None = None
     alignment: tuple[str, timedelta] | None = None
     _follows: str = ""  # the uid of the sink that writes what the source reads
+    _unordered: bool = False
+
+    @staticmethod
+    def no_watermarks() -> WatermarkStrategy:
+        """Returns the strategy of a source that has none, to which you can add a timestamp assigner. Files and tables then hold
+        event time back until they are read, so none of their rows is late. Records of Kafka may be 5 seconds out of order."""
+        return WatermarkStrategy(_unordered=True)
+
+    def _sets_order(self) -> bool:
+        """Reports whether the program has said how time advances while the source is read."""
+        return not self._unordered or (self.idleness, self.quiet, self.alignment) != (None, None, None)
 
     @staticmethod
     def for_bounded_out_of_orderness(max_out_of_orderness: timedelta) -> WatermarkStrategy:

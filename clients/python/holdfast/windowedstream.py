@@ -15,6 +15,7 @@ from .functions import AggregateFunction, OutputTag, default_name
 from .nodeoperators import BuiltInCall
 from .ranking import SortOrder, ranked, sort_field
 from .sessions import Sessions
+from .streamtypes import check_field
 from .timewindows import Duration, SessionWindows, TimeWindows, milliseconds
 from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction, check_function
 from .windowkinds import Counted, CountWindows, SlicedWindows
@@ -128,6 +129,8 @@ class WindowedStream(Generic[S]):
         the values' type."""
         if not order or not all(isinstance(one, SortOrder) for one in order):
             raise JobProgramError(f'top needs at least one field to sort by, such as descending("price"), but got {order!r}')
+        for one in order:
+            check_field("top", self._type, one.field)
         properties = {"n": str(n), "order": ",".join(one.direction for one in order)}
         fields = [functools.partial(sort_field, one.field) for one in order]
         result = functools.partial(ranked, getattr(self._plan.windows, "zone", None))

@@ -53,3 +53,48 @@ def test_pairs_that_begin_with_their_key_stay_pairs(rows, want):
 def test_a_row_of_an_unknown_class_names_the_remedy(as_of):
     with pytest.raises(hf.StateError, match="row_type=Airline"):
         joined(lambda rows: rows.key_by(lambda airline: airline.code), [Airline("United", "k")], as_of=as_of)
+
+
+def pair_of(airline: Airline) -> tuple[str, Airline]:
+    return airline.code, airline
+
+
+def renamed(airline: Airline) -> Airline:
+    return Airline(airline.name.upper(), airline.code)
+
+
+def test_the_annotation_of_a_map_gives_the_type_of_the_rows():
+    assert joined(lambda rows: rows.map(pair_of), [Airline("United", "k")]) == [Airline("United", "k")]
+
+
+@pytest.mark.parametrize("as_of", [False, True])
+def test_the_annotation_of_the_join_gives_the_type_of_the_rows(as_of):
+    def name_of(key: str, airline: Airline | None) -> str:
+        return airline.name
+
+    test = StreamTest(lambda keys, rows: keys.key_by(str).join_table(rows.map(lambda a: (a.code, a)), name_of, as_of=as_of))
+    test.send(Airline("United", "k"), at=1, to="rows")
+    test.restart()
+    test.send("k", at=2, to="keys")
+    test.end()
+    assert test.output() == ["United"]
+
+
+def test_the_annotation_of_a_map_gives_the_type_of_what_a_window_keeps():
+    def last(rows):
+        return rows.map(renamed).filter(bool).key_by(lambda a: a.code).count_window(2).reduce(lambda a, b: b, lambda k, w, all: all)
+
+    test = StreamTest(last)
+    test.send(Airline("a", "k"))
+    test.restart()
+    test.send(Airline("b", "k"))
+    assert test.output() == [Airline("B", "k")]
+
+
+@pytest.mark.parametrize("use", [
+    lambda keyed: keyed.max_by("nmae"), lambda keyed: keyed.window(hf.TumblingEventTimeWindows.of(9)).top(1, hf.ascending("nmae")),
+])
+def test_a_misspelt_field_is_found_when_the_job_is_built(use):
+    rows = hf.StreamExecutionEnvironment().from_collection([Airline("a", "k")], Airline)
+    with pytest.raises(hf.JobProgramError, match="'nmae', which Airline does not have; did you mean 'name'"):
+        use(rows.map(renamed).key_by(lambda airline: airline.code))

@@ -73,7 +73,7 @@ func (s *NodeSource) Step() *simplev1.Step {
 		}
 	case connectorForNodes:
 		c := src.ForNodes(s.row)
-		if s.node.Source.Watermarks != nil {
+		if s.node.Source.Watermarks != nil && !s.node.Source.Unordered {
 			c.Watermarks = &simplev1.Watermarks{} // the job's specification holds the strategy
 		}
 		return &simplev1.Step{Uid: s.node.UID, Kind: &simplev1.Step_ConnectorSource{ConnectorSource: c}}

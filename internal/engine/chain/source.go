@@ -21,6 +21,8 @@ type Source struct {
 
 	// Watermarks is the strategy that the program has set, or nil.
 	Watermarks *holdfastv1.WatermarkStrategy
+	// Unordered is set if that strategy only assigns timestamps, and does not say how time advances.
+	Unordered bool
 	// Assigns is the operator after which values get their timestamps, or nil.
 	Assigns *Node
 	// FollowsSink is the uid of the sink in this job that writes the source's topic. It is empty if there is no such sink.

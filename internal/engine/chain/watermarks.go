@@ -17,11 +17,16 @@ const Never time.Duration = math.MaxInt64
 type Watermarks struct {
 	OutOfOrderness, Idle, Quiet, Drift time.Duration
 	Group                              string
+	// Unordered is set if the program has not said how far records are out of order.
+	Unordered bool
 }
+
+// NoWatermarks returns the settings of a source for which the program sets no strategy.
+func NoWatermarks() Watermarks { return Watermarks{OutOfOrderness: 5 * time.Second, Unordered: true} }
 
 // DefaultWatermarks returns the strategy of a source for which the program sets none.
 func DefaultWatermarks() *holdfastv1.WatermarkStrategy {
-	return Watermarks{OutOfOrderness: 5 * time.Second}.proto()
+	return NoWatermarks().proto()
 }
 
 func (w Watermarks) check() error {
@@ -66,6 +71,7 @@ func AssignWatermarks[T any](s *Stream[T], strategy Watermarks, assigner func(T,
 		s.Graph.Problem(fmt.Errorf("the source %q has two watermark strategies", src.UID))
 	}
 	src.Source.Watermarks = strategy.proto()
+	src.Source.Unordered = strategy == NoWatermarks()
 	src.Source.Assigns = s.Node
 	s.Parts[0].out.assigner = assigner
 	src.Source.Watermarks.OwnTimestamps = assigner != nil

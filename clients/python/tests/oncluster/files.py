@@ -4,6 +4,7 @@ import json
 import pathlib
 import runpy
 import shutil
+import zipfile
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 
@@ -41,6 +42,40 @@ def test_class_converts_a_spreadsheet():
     path = directory(orders="\ufeffAmount;Customer;Note;Other\r\n12,50;007;;x\r\n1,25;;late;y\r\n")
     found = collect(environment().from_source(hf.FileSource(path, hf.Csv()), Order))
     assert found == [Order("007", Decimal("12.50")), Order("", Decimal("1.25"), note="late")]
+
+
+def days_of(stream):
+    return sorted(collect(stream.window_all(DAYS).count(lambda window, count: (window.start_time.day, count))))
+
+
+def test_time_from_several_columns_of_a_zip_file():
+    path = directory()
+    with zipfile.ZipFile(path / "rows.zip", "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("rows.csv", "year,month,day,hour\n2013,1,2,23\n2013,1,1,0\n2013,1,2,0\n")
+    source = hf.FileSource(path, hf.Csv(time_zone="Asia/Tokyo"), event_time=["year", "month", "day", "hour"])
+    assert days_of(environment().from_source(source)) == [(1, 1), (2, 2)]
+
+
+def test_no_row_of_a_file_is_late_without_watermarks():
+    day = 86_400_000
+    source = hf.FileSource(directory(rows="\n".join(str(day * (9 - i // 20_000)) for i in range(40_000))), hf.Text())
+    strategy = hf.WatermarkStrategy.no_watermarks().with_timestamp_assigner(lambda line: int(line))
+    assert days_of(environment().from_source(source).assign_timestamps_and_watermarks(strategy)) == [(9, 20_000), (10, 20_000)]
+
+
+def test_a_path_from_which_nothing_was_read_can_be_corrected():
+    wrong, right, out, name = directory(rows="PAR1\x15"), directory(rows="id\n1\n"), directory(), unique()
+
+    def run(path):
+        env = environment()
+        env.from_source(hf.FileSource(path, hf.Csv())).sink_to(hf.FileSink(out, hf.Json()))
+        env.execute(name)
+
+    with pytest.raises(hf.HoldfastError, match="it is a Parquet file") as failure:
+        run(wrong)
+    assert "OFFSET" not in str(failure.value)
+    run(right)
+    assert rows(out) == [{"id": "1"}]
 
 
 def timed_rows(env, *fields):

@@ -1,0 +1,65 @@
+"""What the annotations of a program say about the values of its streams, and the mistakes that they reveal."""
+
+from __future__ import annotations
+
+import dataclasses
+import difflib
+import inspect
+import typing
+from types import NoneType, UnionType
+from typing import Any
+
+from .changes import Change, changed_type, has_fields
+from .errors import JobProgramError
+from .typewalk import parts
+
+
+def _annotations(function: Any) -> dict[str, Any]:
+    """Returns the annotations of a plain function, or none if they cannot be evaluated."""
+    try:
+        return typing.get_type_hints(function) if inspect.isroutine(function) else {}
+    except Exception:  # such as the name of a local class
+        return {}
+
+
+def _without_none(type_: Any) -> Any:
+    others = [one for one in typing.get_args(type_) if one is not NoneType]
+    return others[0] if typing.get_origin(type_) in (typing.Union, UnionType) and len(others) == 1 else type_
+
+
+def result_of(function: Any) -> Any:
+    """Returns the declared type of the results of a function or class, or None."""
+    return function if isinstance(function, type) and has_fields(function) else _annotations(function).get("return")
+
+
+def as_dataclass(type_: Any) -> Any:
+    """Returns the type if it is a dataclass. No such value can be stored without its type, so using the type changes no state."""
+    return type_ if isinstance(type_, type) and dataclasses.is_dataclass(type_) and type_ is not Change else None
+
+
+def table_row(values: Any, function: Any, keyed: bool) -> Any:
+    """Returns the class of the rows of a table whose stream has the type `values`, for a join with the given function."""
+    kind, args = parts(values)
+    found = changed_type(values) or (values if keyed and has_fields(values) else None)
+    if found is None and kind is tuple and len(args) == 2 and has_fields(_without_none(args[1])):
+        found = _without_none(args[1])
+    annotations = _annotations(function)
+    if found is None and annotations:
+        names = list(inspect.signature(function).parameters)
+        second = _without_none(annotations.get(names[1])) if len(names) > 1 else None
+        found = second if has_fields(second) else None
+    return found
+
+
+def check_field(what: str, type_: Any, field: Any) -> None:
+    """Refuses the name of a field that the dataclass or NamedTuple `type_` does not have."""
+    if not isinstance(field, str) or not isinstance(type_, type) or not has_fields(type_):
+        return
+    names = list(getattr(type_, "_fields", ()) or getattr(type_, "__dataclass_fields__", ()))
+    if field in names or hasattr(type_, field) or hasattr(type_, "__post_init__") or hasattr(type_, "__getattr__"):
+        return
+    if type.__subclasses__(type_):  # the values may have more fields
+        return
+    near = difflib.get_close_matches(field, names, 1)
+    advice = f"did you mean {near[0]!r}?" if near else f"its fields are {', '.join(names)}"
+    raise JobProgramError(f"{what} names the field {field!r}, which {type_.__name__} does not have; {advice}")
