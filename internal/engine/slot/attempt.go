@@ -326,7 +326,7 @@ func (a *attempt) holdsBack() bool {
 // `fail` reports the attempt's failure to the host. The message must carry a current token, so `fail` waits for a broken stream to
 // resume (rule 8.1).
 func (a *attempt) fail(ctx context.Context, f *failure) {
-	a.log.Error("the attempt failed", "class", f.class, "reason", ReasonName(f.reason), "error", f.err)
+	a.log.Error("the attempt failed", "class", f.class, "reason", f.loggedReason(), "error", f.err)
 	a.slot.cfg.Failed()
 	if record, ok := errors.AsType[*RecordError](f.err); ok {
 		(&Runtime{a}).SampleFailed(record.Operator, record)

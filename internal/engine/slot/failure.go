@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/budget"
@@ -105,6 +106,14 @@ func sourceFailure(err error) *failure {
 		f.metadata = map[string]string{"source_state": "needs_repair"}
 	}
 	return f
+}
+
+// loggedReason returns the name of the reason for a log. Files have no offsets, so their gaps are logged as the job records them.
+func (f *failure) loggedReason() string {
+	if strings.HasPrefix(f.metadata["gap"], "file_") {
+		return ReasonName(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL)
+	}
+	return ReasonName(f.reason)
 }
 
 // panicFailure turns a recovered panic of user code into a failure of the attempt.
