@@ -36,7 +36,13 @@ func LeftJoin[L, R, OUT any](join func(left L, right *R) (OUT, error)) JoinFunct
 // WindowJoin matches every left value with every right value that has the same key and is in the same window. The cluster stores
 // the values until the window closes.
 func WindowJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStream[K, R], uid string, windows WindowAssigner, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
-	fn := window.NewWindowJoin(left.keyed, right.keyed, uid, windows.assigner, join.pair)
+	return WindowJoinWithLateness(left, right, uid, windows, 0, join)
+}
+
+// WindowJoinWithLateness is like [WindowJoin], but keeps each window for the given time after its end. Each value that arrives
+// during that time makes the window emit all its pairs again.
+func WindowJoinWithLateness[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStream[K, R], uid string, windows WindowAssigner, lateness time.Duration, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
+	fn := window.NewWindowJoin(left.keyed, right.keyed, uid, window.Plan{Assigner: windows.assigner, Lateness: lateness}, join.pair)
 	return &DataStream[OUT]{window.AddJoin(left.keyed, right.keyed, uid, join.pair.Join == nil, fn)}
 }
 

@@ -256,6 +256,8 @@ func (b *planner) join(step rounds.Step, j *simplev1.Join, arguments []chain.Inp
 		return nil, errors.New("a join must have two keyed arguments")
 	case j.GetKind() < simplev1.JoinKind_JOIN_KIND_WINDOW || j.GetKind() > simplev1.JoinKind_JOIN_KIND_TABLE_AS_OF:
 		return nil, fmt.Errorf("this node does not know the kind of join %d", j.GetKind())
+	case j.GetKind() != simplev1.JoinKind_JOIN_KIND_WINDOW && j.GetAllowedLatenessMs() > 0:
+		return nil, errors.New("only a window join has an allowed lateness")
 	}
 	var d durations
 	var windows window.Assigner
@@ -265,6 +267,7 @@ func (b *planner) join(step rounds.Step, j *simplev1.Join, arguments []chain.Inp
 	join := rounds.Join{
 		Kind: rounds.JoinKind(j.GetKind()), LeftOuter: j.GetLeftOuter(), LeftType: cmp.Or(j.GetLeftType(), "bytes"), RightType: cmp.Or(j.GetRightType(), "bytes"),
 		Lower: d.signed("lower_ms", j.GetLowerMs()), Upper: d.signed("upper_ms", j.GetUpperMs()),
+		Lateness: d.of("allowed_lateness_ms", j.GetAllowedLatenessMs()),
 	}
 	if d.err != nil {
 		return nil, d.err

@@ -187,6 +187,8 @@ type Join struct {
 	LeftType, RightType string
 	// Lower and Upper are the bounds of an interval join.
 	Lower, Upper time.Duration
+	// Lateness is the allowed lateness of a window join.
+	Lateness time.Duration
 	// Merge, if not nil, combines an update of a table with the former row that has the same key.
 	Merge func(former, update Row) (Row, error)
 }

@@ -12,7 +12,7 @@ func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j J
 	fn := &rowJoin{join: j}
 	switch j.Kind {
 	case WindowJoin:
-		fn.rowJoiner = window.NewWindowJoin(left, right, step.UID, assigner, pair)
+		fn.rowJoiner = window.NewWindowJoin(left, right, step.UID, window.Plan{Assigner: assigner, Lateness: j.Lateness}, pair)
 	case IntervalJoin:
 		fn.rowJoiner = window.NewIntervalJoin[string](g.graph, step.UID, j.Lower, j.Upper, pair)
 	default:

@@ -111,8 +111,7 @@ type Joiner[K, L, R, OUT any] interface {
 }
 
 // NewWindowJoin returns the function of a join that matches the values of a key in the same window.
-func NewWindowJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, windows Assigner, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
-	plan := Plan{Assigner: windows}
+func NewWindowJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, plan Plan, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
 	if err := plan.check(); err != nil {
 		left.Base.Graph.Problem(fmt.Errorf("the windows of operator %q: %w", uid, err))
 	}

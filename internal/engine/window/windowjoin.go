@@ -99,7 +99,10 @@ type windowJoin[K, L, R, OUT any] struct {
 }
 
 func (w *windowJoin[K, L, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
-	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN, Windows: w.windows.plan.Assigner.definition(), LeftOuter: w.join.LeftOuter}
+	return &holdfastv1.OperatorDefinition{
+		Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN, Windows: w.windows.plan.Assigner.definition(), LeftOuter: w.join.LeftOuter,
+		AllowedLatenessMs: milliseconds(w.windows.plan.Lateness),
+	}
 }
 
 // joinAll emits the pairs of a window.

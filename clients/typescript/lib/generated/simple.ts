@@ -376,6 +376,7 @@ export interface Join {
   lowerMs: bigint;
   upperMs: bigint;
   mergesRows: boolean;
+  allowedLatenessMs: bigint;
 }
 
 export interface Elsewhere {
@@ -4741,6 +4742,7 @@ function createBaseJoin(): Join {
     lowerMs: 0n,
     upperMs: 0n,
     mergesRows: false,
+    allowedLatenessMs: 0n,
   };
 }
 
@@ -4775,6 +4777,12 @@ export const Join: MessageFns<Join> = {
     }
     if (message.mergesRows !== false) {
       writer.uint32(64).bool(message.mergesRows);
+    }
+    if (message.allowedLatenessMs !== 0n) {
+      if (BigInt.asUintN(64, message.allowedLatenessMs) !== message.allowedLatenessMs) {
+        throw new globalThis.Error("value provided for field message.allowedLatenessMs of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.allowedLatenessMs);
     }
     return writer;
   },
@@ -4856,6 +4864,14 @@ export const Join: MessageFns<Join> = {
             message.mergesRows = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.allowedLatenessMs = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4883,6 +4899,9 @@ export const Join: MessageFns<Join> = {
     message.lowerMs = (object.lowerMs !== undefined && object.lowerMs !== null) ? BigInt(object.lowerMs) : 0n;
     message.upperMs = (object.upperMs !== undefined && object.upperMs !== null) ? BigInt(object.upperMs) : 0n;
     message.mergesRows = object.mergesRows ?? false;
+    message.allowedLatenessMs = (object.allowedLatenessMs !== undefined && object.allowedLatenessMs !== null)
+      ? BigInt(object.allowedLatenessMs)
+      : 0n;
     return message;
   },
 };

@@ -3365,9 +3365,12 @@ type Join struct {
 	LowerMs int64 `protobuf:"varint,6,opt,name=lower_ms,json=lowerMs,proto3" json:"lower_ms,omitempty"`
 	UpperMs int64 `protobuf:"varint,7,opt,name=upper_ms,json=upperMs,proto3" json:"upper_ms,omitempty"`
 	// For TABLE and TABLE_AS_OF: the right values are rows, and a field that a row lacks keeps its former value.
-	MergesRows    bool `protobuf:"varint,8,opt,name=merges_rows,json=mergesRows,proto3" json:"merges_rows,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	MergesRows bool `protobuf:"varint,8,opt,name=merges_rows,json=mergesRows,proto3" json:"merges_rows,omitempty"`
+	// For WINDOW: how long a window is kept after its end. A record that arrives meanwhile makes the window emit all its pairs again.
+	// From cluster version 11 on.
+	AllowedLatenessMs uint64 `protobuf:"varint,9,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Join) Reset() {
@@ -3454,6 +3457,13 @@ func (x *Join) GetMergesRows() bool {
 		return x.MergesRows
 	}
 	return false
+}
+
+func (x *Join) GetAllowedLatenessMs() uint64 {
+	if x != nil {
+		return x.AllowedLatenessMs
+	}
+	return 0
 }
 
 // Elsewhere is a function that another program attaches (S17).
@@ -5637,7 +5647,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\vcount_slide\x18\a \x01(\rR\n" +
 	"countSlide\x12'\n" +
 	"\x0fprocessing_time\x18\b \x01(\bR\x0eprocessingTime\x12\x16\n" +
-	"\x06months\x18\t \x01(\rR\x06months\"\xaa\x02\n" +
+	"\x06months\x18\t \x01(\rR\x06months\"\xda\x02\n" +
 	"\x04Join\x120\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1c.holdfast.simple.v1.JoinKindR\x04kind\x12\x1d\n" +
 	"\n" +
@@ -5649,7 +5659,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\blower_ms\x18\x06 \x01(\x03R\alowerMs\x12\x19\n" +
 	"\bupper_ms\x18\a \x01(\x03R\aupperMs\x12\x1f\n" +
 	"\vmerges_rows\x18\b \x01(\bR\n" +
-	"mergesRows\"\x96\x01\n" +
+	"mergesRows\x12.\n" +
+	"\x13allowed_lateness_ms\x18\t \x01(\x04R\x11allowedLatenessMs\"\x96\x01\n" +
 	"\tElsewhere\x12\x1d\n" +
 	"\n" +
 	"input_type\x18\x01 \x01(\tR\tinputType\x12\x1f\n" +

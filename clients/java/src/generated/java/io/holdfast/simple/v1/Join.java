@@ -160,6 +160,18 @@ public  final class Join extends
   private void clearMergesRows() {
     mergesRows_ = false;
   }
+  public static final int ALLOWED_LATENESS_MS_FIELD_NUMBER = 9;
+  private long allowedLatenessMs_;
+  @java.lang.Override
+  public long getAllowedLatenessMs() {
+    return allowedLatenessMs_;
+  }
+  private void setAllowedLatenessMs(long value) {
+    allowedLatenessMs_ = value;
+  }
+  private void clearAllowedLatenessMs() {
+    allowedLatenessMs_ = 0L;
+  }
   public static io.holdfast.simple.v1.Join parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -406,6 +418,20 @@ public  final class Join extends
       instance.clearMergesRows();
       return this;
     }
+    @java.lang.Override
+    public long getAllowedLatenessMs() {
+      return instance.getAllowedLatenessMs();
+    }
+    public Builder setAllowedLatenessMs(long value) {
+      copyOnWrite();
+      instance.setAllowedLatenessMs(value);
+      return this;
+    }
+    public Builder clearAllowedLatenessMs() {
+      copyOnWrite();
+      instance.clearAllowedLatenessMs();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -430,10 +456,11 @@ public  final class Join extends
             "lowerMs_",
             "upperMs_",
             "mergesRows_",
+            "allowedLatenessMs_",
           };
           java.lang.String info =
-              "\u0000\b\u0000\u0001\u0001\b\b\u0000\u0000\u0000\u0001\f\u0002\u0007\u0003\u0208" +
-              "\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007";
+              "\u0000\t\u0000\u0001\u0001\t\t\u0000\u0000\u0000\u0001\f\u0002\u0007\u0003\u0208" +
+              "\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007\t\u0003";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -20,4 +20,5 @@ public interface JoinOrBuilder extends
   long getLowerMs();
   long getUpperMs();
   boolean getMergesRows();
+  long getAllowedLatenessMs();
 }
