@@ -70,6 +70,29 @@ func TestWindowJoin(t *testing.T) {
 	test.expect(t, "59999 a1+a3", "59999 b1 alone")
 }
 
+func TestWindowJoin_EmitsAgainWithinItsLateness(t *testing.T) {
+	test := newJoinTest(t, func(l, r *holdfast.KeyedStream[string, string]) *holdfast.DataStream[string] {
+		return holdfast.WindowJoinWithLateness(l, r, "join", holdfast.TumblingEventTimeWindows(time.Minute), time.Second, holdfast.LeftJoin(perhaps))
+	})
+	test.left.SendAt(1, "a1")
+	test.Watermark(59_999)
+	test.expect(t, "59999 a1 alone")
+	test.right.SendAt(2, "a2")
+	test.expect(t, "59999 a1+a2")
+	test.Watermark(60_999)
+	test.right.SendAt(3, "a3")
+	test.End()
+	test.expect(t)
+}
+
+func TestReduce_EmitsTheResultSoFar(t *testing.T) {
+	test := newJoinTest(t, func(l, _ *holdfast.KeyedStream[string, string]) *holdfast.DataStream[string] {
+		return holdfast.Reduce(l, "all", holdfast.ReduceFunc[string](pair))
+	})
+	test.left.SendAt(1, "a1", "b1", "a2")
+	test.expect(t, "1 a1", "1 b1", "1 a1+a2")
+}
+
 func TestIntervalJoin(t *testing.T) {
 	interval := holdfast.Interval{Lower: -time.Second, Upper: 2 * time.Second}
 	test := newJoinTest(t, func(l, r *holdfast.KeyedStream[string, string]) *holdfast.DataStream[string] {
