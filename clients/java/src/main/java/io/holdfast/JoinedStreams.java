@@ -53,6 +53,15 @@ public final class JoinedStreams<A, B> {
         return this;
     }
 
+    /** Keeps windows for this long after their end. Each value that arrives meanwhile makes its window emit all pairs again. */
+    public JoinedStreams<A, B> allowedLateness(Duration lateness) {
+        if (join.getKind() != JoinKind.JOIN_KIND_WINDOW || lateness.isNegative()) {
+            throw new IllegalArgumentException("allowedLateness needs a window join and a duration that is not negative");
+        }
+        join.setAllowedLatenessMs(lateness.toMillis());
+        return this;
+    }
+
     /**
      * Sets the bounds of an interval join: how much the time of the right value may differ from the time of the left value. Both
      * bounds are inclusive.

@@ -13,15 +13,20 @@ public final class MapQuery<K, M, V> extends StateQuery<K, Map<M, V>> {
     private final TypeInformation<V> values;
 
     MapQuery(QueryNodes nodes, QueryRequest request, TypeInformation<K> keys, TypeInformation<M> mapKeys, TypeInformation<V> values) {
-        super(nodes, request, keys, (data, offset, length) -> {
+        super(nodes, request, keys, decoder(mapKeys, values));
+        this.mapKeys = mapKeys;
+        this.values = values;
+    }
+
+    /** Returns the decoder of a whole map. */
+    static <M, V> TypeInformation.Decoder<Map<M, V>> decoder(TypeInformation<M> mapKeys, TypeInformation<V> values) {
+        return (data, offset, length) -> {
             Map<M, V> map = new LinkedHashMap<>();
             for (Iterator<byte[]> parts = Types.BYTES.asList().decode(data, offset, length).iterator(); parts.hasNext();) {
                 map.put(mapKeys.decode(parts.next()), values.decode(parts.next()));
             }
             return map;
-        });
-        this.mapKeys = mapKeys;
-        this.values = values;
+        };
     }
 
     /** Returns a query for one entry of each key's map. The map may be of any size. */

@@ -2,6 +2,8 @@ package io.holdfast;
 
 import io.holdfast.functions.SinkFunction;
 import io.holdfast.runtime.LocalRunner;
+import io.holdfast.state.*;
+import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.time.Duration;
 import java.util.*;
@@ -136,6 +138,32 @@ public final class StreamTest implements AutoCloseable {
      */
     public Map<String, Double> metrics() throws Exception {
         return runner().metrics();
+    }
+
+    /**
+     * Returns what the operator with this uid has stored for a key: a value, the result of a reducing state, or the accumulator of an
+     * aggregating state. The result is null if the key has none; the descriptor's default does not apply.
+     */
+    public <V> V state(String uid, StateDescriptor<V> state, Object key) throws Exception {
+        byte[] stored = stored(uid, state, key);
+        return stored == null ? null : state.getType().asExact().decode(stored);
+    }
+
+    /** Returns the elements that the operator with this uid has stored for a key. */
+    public <V> List<V> state(String uid, ListStateDescriptor<V> state, Object key) throws Exception {
+        byte[] stored = stored(uid, state, key);
+        return stored == null ? List.of() : state.getType().asExact().asList().decode(stored);
+    }
+
+    /** Returns the entries that the operator with this uid has stored for a key. */
+    public <M, V> Map<M, V> state(String uid, MapStateDescriptor<M, V> state, Object key) throws Exception {
+        byte[] stored = stored(uid, state, key);
+        TypeInformation<M> mapKeys = env.modes().flink() ? state.getKeyType().asExact() : state.getKeyType().asPlain();
+        return stored == null ? Map.of() : MapQuery.decoder(mapKeys, state.getType().asExact()).decode(stored, 0, stored.length);
+    }
+
+    private byte[] stored(String uid, StateDescriptor<?> state, Object key) throws Exception {
+        return runner().stored(uid, state.toProto().getName(), key);
     }
 
     /** Advances the clock that timers, windows and times to live use. The clock starts at 0. */

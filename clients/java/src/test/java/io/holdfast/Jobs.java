@@ -67,6 +67,25 @@ abstract class Jobs {
     }
 
     @Test
+    void timersWithDifferentNamesAreDistinct() throws Exception {
+        List<?> fired = test.output(events("a 1 0").keyBy(Event::key).process(new KeyedProcessFunction<String, Event, String>() {
+            @Override
+            public void processElement(Event event, Context ctx, Collector<String> out) {
+                ctx.timerService().registerEventTimeTimer(5);
+                Stream.of("remind", "remind", "expire", "gone").forEach(name -> ctx.timerService().named(name).registerEventTimeTimer(5));
+                ctx.timerService().named("gone").deleteEventTimeTimer(5);
+            }
+
+            @Override
+            public void onTimer(long time, OnTimerContext ctx, Collector<String> out) {
+                out.collect(time + ":" + ctx.timerName());
+            }
+        }));
+        run();
+        has(fired, "5:", "5:remind", "5:expire");
+    }
+
+    @Test
     void aggregatesSkipNulls() throws Exception {
         KeyedStream<Event, String> keyed = events("a 1 0", "a 2 -4", "a 3 0", "a 4 -2", "b 1 0").keyBy(Event::key);
         MapFunction<Event, Long> whole = event -> event.number == 0 ? null : Long.valueOf(event.number);

@@ -9,6 +9,7 @@ import io.holdfast.types.Types;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -46,6 +47,46 @@ class LocalJobsTest extends FlinkJobs {
         send("a", 3, 3);
         assertEquals(List.of("a [0, 10) [1]", "a [0, 10) [1, 2]"), results);
         assertEquals(List.of(new Event("a", 3, 3)), aside);
+    }
+
+    @Test
+    void aWindowJoinEmitsItsPairsAgainWithinItsLateness() throws Exception {
+        StreamTest.Input<Event> right = test.input();
+        DataStream<String> pairs = input.stream().join(right.stream()).where(Event::key).equalTo(Event::key).leftOuter()
+                .window(TumblingEventTimeWindows.of(TEN)).allowedLateness(TEN)
+                .apply((a, b) -> a.number() + "+" + (b == null ? 0 : b.number()));
+        List<String> all = test.output(pairs);
+        List<String> standing = test.standing(pairs);
+        send("a", 1, 1);
+        test.watermark(9);
+        right.send(new Event("a", 2, 2), 2);
+        test.watermark(19);
+        right.send(new Event("a", 3, 3), 3);
+        assertEquals(List.of("1+0", "1+2"), all);
+        assertEquals(List.of("1+2"), standing);
+    }
+
+    @Test
+    void aTestReadsTheStateOfAKey() throws Exception {
+        ValueStateDescriptor<Event> last = new ValueStateDescriptor<>("last", Event.class);
+        ListStateDescriptor<Integer> all = new ListStateDescriptor<>("all", Types.INT);
+        MapStateDescriptor<Integer, Long> times = new MapStateDescriptor<>("times", Types.INT, Types.LONG);
+        test.output(input.stream().keyBy(Event::key).map(new RichMapFunction<Event, Event>() {
+            @Override
+            public Event map(Event event) throws Exception {
+                getRuntimeContext().getState(last).update(event);
+                getRuntimeContext().getListState(all).add(event.number());
+                getRuntimeContext().getMapState(times).put(event.number(), event.time());
+                return event;
+            }
+        }).uid("keep"));
+        send("a", 5, 1);
+        send("a", 6, 2);
+        assertEquals(new Event("a", 6, 2), test.state("keep", last, "a"));
+        assertEquals(List.of(1, 2), test.state("keep", all, "a"));
+        assertEquals(Map.of(1, 5L, 2, 6L), test.state("keep", times, "a"));
+        assertNull(test.state("keep", last, "b"));
+        assertThrows(IllegalArgumentException.class, () -> test.state("kepe", last, "a"));
     }
 
     @Test

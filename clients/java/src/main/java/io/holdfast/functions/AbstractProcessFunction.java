@@ -44,6 +44,11 @@ public abstract class AbstractProcessFunction<K, O> extends AbstractRichFunction
     public abstract class OnTimerContext extends Context {
         /** Returns the clock that the timer follows. */
         public abstract TimeDomain timeDomain();
+
+        /** Returns the name that was given to {@link TimerService#named}, or an empty string. */
+        public String timerName() {
+            return "";
+        }
     }
 
     /** Called when a timer is due, with access to the state of the timer's key. */

@@ -2,6 +2,7 @@ package io.holdfast.runtime;
 
 import com.google.protobuf.ByteString;
 import io.holdfast.simple.v1.*;
+import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -14,14 +15,15 @@ final class LocalFunction implements LocalRunner.LocalStep {
     /** A value, an element of a list or an entry of a map, with the time when it was written. */
     private record Part(byte[] mapKey, byte[] value, long written) {}
 
-    private record Timer(long time, ByteString key) {}
+    private record Timer(long time, ByteString key, String name) {}
 
     /** A record that waits for an earlier timer of the same key. */
     private record Waiting(int argument, LocalRunner.Row row) {}
 
     private static final int TIMERS_AT_END = 1_000;
     private static final Comparator<Timer> BY_TIME =
-            Comparator.comparingLong(Timer::time).thenComparing(Timer::key, ByteString.unsignedLexicographicalComparator());
+            Comparator.comparingLong(Timer::time).thenComparing(Timer::key, ByteString.unsignedLexicographicalComparator())
+                    .thenComparing(Timer::name);
 
     Task task;
     private final LocalRunner runner;
@@ -119,7 +121,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
             Timer due = (event ? eventTimers : clockTimers).pollFirst();
             runner.hasEffects = false;
             process(Call.newBuilder().setKind(event ? CallKind.CALL_KIND_EVENT_TIMERS : CallKind.CALL_KIND_PROCESSING_TIMERS),
-                    new LocalRunner.Row(due.key, null, due.time), watermarkBefore(due.key));
+                    new LocalRunner.Row(due.key, Types.STRING.encode(due.name), due.time), watermarkBefore(due.key));
             release(due.key);
         }
     }
@@ -185,8 +187,9 @@ final class LocalFunction implements LocalRunner.LocalStep {
         for (Changes changes : result.getChangesList()) {
             write(changes, parts(changes.getState(), row.key()));
         }
+        ColumnReader names = new ColumnReader(result.getTimers().getNames());
         for (int i = 0; i < result.getTimers().getTimesCount(); i++) {
-            Timer timer = new Timer(result.getTimers().getTimes(i), row.key());
+            Timer timer = new Timer(result.getTimers().getTimes(i), row.key(), Objects.requireNonNullElse(names.get(i, Types.STRING), ""));
             switch (result.getTimers().getOperations(i)) {
                 case TIMER_OPERATION_SET_EVENT -> {
                     if (!atEnd || setAtEnd.merge(row.key(), 1, Integer::sum) <= TIMERS_AT_END) {
@@ -225,6 +228,17 @@ final class LocalFunction implements LocalRunner.LocalStep {
         List<Part> parts = states.computeIfAbsent(List.of(state, key), any -> new ArrayList<>());
         parts.removeIf(part -> ttl > 0 && part.written + ttl <= runner.clock());
         return parts;
+    }
+
+    /** Returns what a key has in a state, as a call would carry it, or null. */
+    byte[] stored(String name, Object key) throws IOException {
+        List<String> names = task.declared.getStatesList().stream().map(State::getName).toList();
+        if (!names.contains(name)) {
+            throw new IllegalArgumentException("the operator has not opened a keyed state " + name + "; it has " + names);
+        }
+        @SuppressWarnings("unchecked")
+        TypeInformation<Object> keyType = (TypeInformation<Object>) node.keyType();
+        return read(names.indexOf(name), ByteString.copyFrom(keyType.encode(key)));
     }
 
     private byte[] read(int state, ByteString key) throws IOException {

@@ -43,7 +43,7 @@ final class LocalLags {
         provisional[index] = makes || takes && (isStateless(step) || step.hasJoin() && !windows);
         // A value that comes right after a session's last millisecond still joins the session.
         int grace = byEventTime && by.getGapMs() > 0 && (!strict || takes) ? 1 : 0;
-        ofResults[index] = step.getWindow().getAllowedLatenessMs() + grace;
+        ofResults[index] = lateness(step) + grace;
     }
 
     /** Reports whether a step is a function whose output keeps the stamps of its input. */
@@ -56,5 +56,10 @@ final class LocalLags {
     /** Returns a step's data time, given the test's data time. */
     long dataTime(int index, long time) {
         return time == Long.MAX_VALUE ? time : Math.max(time, Long.MIN_VALUE + ofInputs[index]) - ofInputs[index];
+    }
+
+    /** Returns the allowed lateness of a window or a window join, in ms. */
+    static long lateness(Step step) {
+        return step.hasJoin() ? step.getJoin().getAllowedLatenessMs() : step.getWindow().getAllowedLatenessMs();
     }
 }

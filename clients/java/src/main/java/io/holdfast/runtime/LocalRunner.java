@@ -8,6 +8,7 @@ import io.holdfast.simple.v1.Step;
 import io.holdfast.time.Revision;
 import io.holdfast.time.TimeWindow;
 import io.holdfast.types.Types;
+import java.io.IOException;
 import java.util.*;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
@@ -97,6 +98,15 @@ public final class LocalRunner {
                 advance(Long.MIN_VALUE, Long.MIN_VALUE, clock);
             }
         }
+    }
+
+    /** Returns what a key has in a state of the function with this uid, as a call would carry it, or null. */
+    public byte[] stored(String uid, String state, Object key) throws IOException {
+        List<String> uids = steps.stream().map(Step::getUid).toList();
+        if (!(running.get(uids.indexOf(uid)) instanceof LocalFunction function)) {
+            throw new IllegalArgumentException("the job has no function with the uid " + uid + "; its operators are " + uids);
+        }
+        return function.stored(state, key);
     }
 
     private LocalStep joinOf(int index) {

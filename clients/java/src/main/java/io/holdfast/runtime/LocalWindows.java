@@ -55,7 +55,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
         step = runner.steps.get(index);
         assigner = step.hasJoin() ? step.getJoin().getAssigner() : step.getWindow().getAssigner();
         aligned = new AlignedWindows(assigner);
-        lateness = step.getWindow().getAllowedLatenessMs();
+        lateness = LocalLags.lateness(step);
         if (step.getWindow().getEarlyResultsMs() > 0) {
             throw new UnsupportedOperationException("early results of windows need a cluster");
         }

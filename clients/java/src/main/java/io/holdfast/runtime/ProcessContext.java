@@ -9,8 +9,11 @@ import io.holdfast.state.MapStateDescriptor;
 import io.holdfast.time.TimeDomain;
 import io.holdfast.time.TimerService;
 import io.holdfast.types.TypeInformation;
+import io.holdfast.types.Types;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Objects;
 
 /** The context that a process function gets with the current value or timer. */
 final class ProcessContext extends AbstractProcessFunction<Object, Object>.OnTimerContext implements TimerService {
@@ -20,12 +23,36 @@ final class ProcessContext extends AbstractProcessFunction<Object, Object>.OnTim
     private final Task task;
     private final Stage<Object> stage;
     private final TypeInformation<?> keyType;
+    /** The name of the timers that this service sets and deletes, or null. */
+    private final byte[] name;
 
     ProcessContext(Task task, Stage<Object> stage, boolean first) {
+        this(task, stage, first ? task.node.keyType() : null, null);
+    }
+
+    private ProcessContext(Task task, Stage<Object> stage, TypeInformation<?> keyType, byte[] name) {
         OUTER.super();
         this.task = task;
         this.stage = stage;
-        keyType = first ? task.node.keyType() : null;
+        this.keyType = keyType;
+        this.name = name;
+    }
+
+    @Override
+    public TimerService named(String timerName) {
+        if (timerName.indexOf(0) >= 0) {
+            throw new IllegalArgumentException("the name of a timer must not contain the character U+0000");
+        }
+        return new ProcessContext(task, stage, keyType, timerName.isEmpty() ? null : timerName.getBytes(StandardCharsets.UTF_8));
+    }
+
+    @Override
+    public String timerName() {
+        try {
+            return Objects.requireNonNullElse(task.batch.values.get(task.batch.index, Types.STRING), "");
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     @Override
@@ -74,22 +101,22 @@ final class ProcessContext extends AbstractProcessFunction<Object, Object>.OnTim
 
     @Override
     public void registerEventTimeTimer(long time) {
-        keyed().timer(TimerOperation.TIMER_OPERATION_SET_EVENT, time);
+        keyed().timer(TimerOperation.TIMER_OPERATION_SET_EVENT, time, name);
     }
 
     @Override
     public void registerProcessingTimeTimer(long time) {
-        keyed().timer(TimerOperation.TIMER_OPERATION_SET_PROCESSING, time);
+        keyed().timer(TimerOperation.TIMER_OPERATION_SET_PROCESSING, time, name);
     }
 
     @Override
     public void deleteEventTimeTimer(long time) {
-        keyed().timer(TimerOperation.TIMER_OPERATION_DELETE_EVENT, time);
+        keyed().timer(TimerOperation.TIMER_OPERATION_DELETE_EVENT, time, name);
     }
 
     @Override
     public void deleteProcessingTimeTimer(long time) {
-        keyed().timer(TimerOperation.TIMER_OPERATION_DELETE_PROCESSING, time);
+        keyed().timer(TimerOperation.TIMER_OPERATION_DELETE_PROCESSING, time, name);
     }
 
     private Task keyed() {

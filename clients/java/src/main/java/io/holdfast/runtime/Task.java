@@ -56,6 +56,7 @@ final class Task {
     /** The node's reply to a read. */
     final BlockingQueue<Found> found = new LinkedBlockingQueue<>();
     private final Timers.Builder timers = Timers.newBuilder();
+    private final ColumnWriter timerNames = new ColumnWriter();
     /**
      * For each key index, the earliest event-time timer that this call has set. The array is null unless the call may postpone
      * records.
@@ -270,11 +271,11 @@ final class Task {
         }
     }
 
-    void timer(TimerOperation operation, long time) {
+    void timer(TimerOperation operation, long time, byte[] name) {
         int key = batch.key();
         if (declared.getTimers()) { // otherwise there is no onTimer to call
             timers.addKeyIndexes(key).addTimes(time).addOperations(operation);
-            grew(0);
+            grew(timerNames.add(name));
         }
         if (firstTimers != null && operation == TimerOperation.TIMER_OPERATION_SET_EVENT) {
             firstTimers[key] = Math.min(firstTimers[key], time);
@@ -329,6 +330,7 @@ final class Task {
             source.take(answer);
         }
         if (timers.getTimesCount() > 0) {
+            timerNames.takeIfUsed(timers::setNames);
             answer.setTimers(timers.build());
             timers.clear();
         }
