@@ -51,8 +51,12 @@ export class Cells {
     return codec.decode(this.of.data, this.#starts[row] ?? 0, this.#starts[row + 1] ?? 0)
   }
 
+  isNull(row: number): boolean {
+    return (this.of.lengths[row] ?? -1) < 0
+  }
+
   bytes(row: number): Buffer | null {
-    return (this.of.lengths[row] ?? -1) < 0 ? null : this.of.data.subarray(this.#starts[row], this.#starts[row + 1])
+    return this.isNull(row) ? null : this.of.data.subarray(this.#starts[row], this.#starts[row + 1])
   }
 }
 

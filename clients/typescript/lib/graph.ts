@@ -103,6 +103,7 @@ export const placed = (options: OperatorOptions, uid: string) => ({
   unnamed: options.uid === undefined,
   parallelism: options.parallelism,
   maxParallelism: options.maxParallelism,
+  newChain: options.startNewChain,
   onRecordError: options.onRecordError,
 })
 

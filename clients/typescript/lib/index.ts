@@ -31,6 +31,7 @@ export type { PostgresSinkOptions, PostgresSourceOptions } from "./postgres.js"
 export type { Logger } from "./probe.js"
 export type { ProcessFunction, ProcessOptions } from "./process.js"
 export { type MapQuery, QueryClient, type QueryEntry, type QueryTarget, type StateQuery } from "./queries.js"
+export type { FieldOf, Ordered } from "./rolling.js"
 export type { FieldType, Infer, RowType, UntypedRow } from "./rows.js"
 export {
   anyJson,

@@ -13,6 +13,8 @@ export interface OperatorOptions {
   parallelism?: number
   /** The number of key groups. */
   maxParallelism?: number
+  /** Starts a new chain at this operator, whose subtasks then run concurrently with the operators before it. */
+  startNewChain?: boolean
   /** What happens when this operator's code throws. It overrides the job's policy. */
   onRecordError?: RecordErrorAction
 }

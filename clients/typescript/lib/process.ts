@@ -41,6 +41,7 @@ export function processStep<K, D extends Declarations, Out>(
   args: Argument[],
   states: D,
   options: ProcessOptions<K, D, unknown>,
+  kind = "process",
 ): Tap<Out> {
   const [all, { onTimer, snapshot }] = [specs(states), options]
   const [timers, time] = [!!onTimer, !!(onTimer || options.time)]
@@ -53,7 +54,7 @@ export function processStep<K, D extends Declarations, Out>(
     snapshots: !!snapshot,
     fansOut: true,
   }
-  const step = { ...placed(options, "process"), function: spec }
+  const step = { ...placed(options, kind), function: spec }
   const vertex = new Vertex(step, edges, all.length > 0 || timers || !!options.uid)
   const tap = new Tap<Out>(vertex)
   const putSides = (at: Instance) =>

@@ -6,7 +6,7 @@ import { type CursorSource, cursorWork } from "./cursors.js"
 import { type FileSourceOptions, fileSource } from "./files.js"
 import { propertiesOf, type SourceFormat } from "./formats.js"
 import { behind, placed, Tap, Vertex } from "./graph.js"
-import type { Instance } from "./instance.js"
+import type { Instance, Work } from "./instance.js"
 import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from "./kafka.js"
 import type { OperatorOptions } from "./options.js"
 import { UnreadableRow } from "./policies.js"
@@ -79,6 +79,14 @@ function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
   return behind(source, read, codec)
 }
 
+/** Passes the values of a topic to the downstream functions, dropping the records that have no value. */
+function withoutTombstones<T>(source: Vertex, codec: Codec<T>): Tap<T> {
+  const values = valuesOf(source, codec)
+  const { record } = values.vertex.work as Work
+  values.vertex.work = { record: (at) => (at.cells.values.isNull(at.row) ? undefined : record?.(at)) }
+  return values
+}
+
 type Deserializer<T> = Codec<T> | ((message: KafkaMessage) => T | undefined | Promise<T | undefined>)
 
 /** Returns the rows of Kafka topics in the format `registry()` or `debezium()`, without tombstones. */
@@ -87,7 +95,7 @@ export function fromKafka<T>(
 ): Stream<T>
 /**
  * Returns the records of Kafka topics, which the nodes read. Values are strings by default. `format` may be a codec, or a
- * function that takes the whole record and may return undefined to drop the record.
+ * function that takes the whole record and may return undefined to drop the record. A codec for JSON drops tombstones.
  */
 export function fromKafka<T = string>(
   options: KafkaSourceOptions & { format?: Deserializer<T>; eventTime?: EventTime<NoInfer<T>> },
@@ -107,6 +115,7 @@ export function fromKafka<T>(
   }
   const vertex = new Vertex({ ...placed(options, "source"), kafkaSource: source }, [])
   if ("codec" in format) return timed(rowsOf(vertex, format.codec), eventTime)
+  if (typeof format !== "function" && format.type === "json") return timed(withoutTombstones(vertex, format), eventTime)
   if (typeof format !== "function") return timed(valuesOf(vertex, format), eventTime)
   const values = behind<T>(vertex, (at, tap) => tap.putResult(format(message(at)), at))
   values.handsOver = false // the function may keep what it returns

@@ -3,7 +3,7 @@ import { accumulating, canAccumulate } from "./accumulators.js"
 import { type AsyncFunction, type AsyncOptions, asyncStep } from "./asynccalls.js"
 import { type BuiltInCall, type Ranked, ranked, type SortOrder, sortField } from "./builtins.js"
 import { type Change, type Changed, changedRows } from "./changes.js"
-import { duration, float64, integer, json, string, structured } from "./codecs.js"
+import { duration, float64, integer, json, refuse, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, pack, toBuffer, unpack } from "./columns.js"
 import { type Committed, committedWork } from "./committed.js"
 import { type ConnectorSinkOptions, connectorRecord, connectorSink } from "./connectors.js"
@@ -20,7 +20,8 @@ import { type PostgresSinkOptions, postgresSink } from "./postgres.js"
 import { type ProcessFunction, type ProcessOptions, processStep, type Result } from "./process.js"
 import { hasReferences } from "./references.js"
 import type { Row } from "./reply.js"
-import { type Aggregate, type Declarations, specs } from "./state.js"
+import { byField, type FieldOf, greatest, isLess, least, type Ordered, ofField } from "./rolling.js"
+import { type Aggregate, type Declarations, specs, value as valueState } from "./state.js"
 import { assigner, type JoinOptions, joinKind, revision, type WindowOptions, type WindowResult, type Windows } from "./windows.js"
 
 const anything = structured<never>()
@@ -37,7 +38,7 @@ type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row
  * The options of a stateless function. With a policy, the function runs in its own step, and its input goes through the stream's
  * codec.
  */
-type FunctionOptions = Pick<OperatorOptions, "onRecordError"> & {
+type FunctionOptions = Pick<OperatorOptions, "onRecordError" | "startNewChain"> & {
   /**
    * Names the function in `holdfast describe`, `holdfast peek` and the console. The default is the function's name in the code.
    */
@@ -241,6 +242,23 @@ export class Stream<T> extends Flow<undefined, T> {
     return new Stream(this.taps, this.codec, { partitioning: Partitioning.REBALANCE })
   }
 
+  /**
+   * Sends each value to the subtask of the next operator whose index `f` returns, modulo the number of subtasks. Unlike `keyBy`, this
+   * method does not allow keyed state downstream.
+   */
+  partitionCustom(f: (value: T) => number): Stream<T> {
+    const mark = (row: Row, value: T) => {
+      const index = f(value)
+      row.partition = index === (index & 0x7fffffff) ? index : refuse(index, "the index of a subtask")
+    }
+    return new Stream(this.taps, this.codec, { partitioning: Partitioning.CUSTOM, mark })
+  }
+
+  /** Groups all values into windows, without keys. One subtask processes them all, and the results have the key `""`. */
+  windowAll(windows: Windows & Omit<WindowOptions<T>, "parallelism">): WindowedStream<string, T> {
+    return this.keyBy(() => "").window({ ...windows, parallelism: 1 })
+  }
+
   /** Sends each value to all subtasks of the next operator. */
   broadcast(): Stream<T> {
     return new Stream(this.taps, this.codec, { partitioning: Partitioning.BROADCAST })
@@ -335,13 +353,16 @@ export class Stream<T> extends Flow<undefined, T> {
    * failed records.
    */
   #sink(options: OperatorOptions, kind: DeepPartial<Step>, write: (row: Row, value: T) => unknown, mayChange = false): Sink {
-    const apart = options.onRecordError || this.taps.some((tap) => tap.vertex.step.onRecordError)
+    const custom = this.route.partitioning === Partitioning.CUSTOM // the sink would take the subtask for a Kafka partition
+    const apart = custom || options.onRecordError || this.taps.some((tap) => tap.vertex.step.onRecordError)
     const values = apart ? new Stream(this.#under(options.onRecordError), this.codec) : this
     return new Sink(new Vertex({ ...kind, ...placed(options, "sink") }, values.edges(0, write, mayChange)))
   }
 
   #then<R>(options: FunctionOptions, f: (value: T, at: Instance, next: Tap<R>) => Pending, same?: Codec<R>): Stream<R> {
-    const taps = this.#under(options.onRecordError).map((tap) => {
+    const { onRecordError, startNewChain } = options
+    const before = startNewChain ? [this.#inNewStep({ onRecordError, startNewChain })] : this.#under(onRecordError)
+    const taps = before.map((tap) => {
       const next = new Tap<R>(tap.vertex, same && tap.given)
       next.emitter = tap.vertex.joined.push(options.name ?? "function")
       tap.add((value, at) => {
@@ -365,9 +386,9 @@ export class Stream<T> extends Flow<undefined, T> {
     })
   }
 
-  #inNewStep({ parallelism, onRecordError }: OperatorOptions): Tap<T> {
+  #inNewStep({ parallelism, onRecordError, startNewChain }: OperatorOptions): Tap<T> {
     const tap = new Tap<T>(
-      new Vertex({ uid: "functions", parallelism, onRecordError, function: {} }, this.edges(), false),
+      new Vertex({ uid: "functions", parallelism, onRecordError, newChain: startNewChain, function: {} }, this.edges(), false),
       this.codec,
     )
     tap.vertex.work = { record: (at) => tap.put(at.cells.values.read(this.codec, at.row), at) }
@@ -490,6 +511,65 @@ export class KeyedStream<K, T> extends Flow<K, T> {
           result: ranked,
         }),
     }
+  }
+
+  /** Combines each value with its key's result so far, and emits the new result. The result is stored with the stream's codec. */
+  reduce(f: (a: T, b: T) => T, options: OperatorOptions = {}): Stream<T> {
+    return this.#roll("reduce", f, options)
+  }
+
+  /**
+   * Keeps a running sum of one field for each key. For each value, it emits the key's first value, with the sum so far in that field.
+   * As in SQL, the rolling aggregates skip `null` and `undefined`.
+   */
+  sum(field: FieldOf<T, number | bigint>, options: OperatorOptions = {}): Stream<T> {
+    return this.#roll(
+      "sum",
+      ofField<T, number>(field, (a, b) => a + b),
+      options,
+    )
+  }
+
+  /** Like {@link sum}, with the smallest value of the field so far. */
+  min(field: FieldOf<T, Ordered>, options: OperatorOptions = {}): Stream<T> {
+    return this.#roll("min", ofField<T, Ordered>(field, least), options)
+  }
+
+  /** Like {@link sum}, with the greatest value of the field so far. */
+  max(field: FieldOf<T, Ordered>, options: OperatorOptions = {}): Stream<T> {
+    return this.#roll("max", ofField<T, Ordered>(field, greatest), options)
+  }
+
+  /** For each value, emits the value of the same key that has the smallest field so far. On a tie, the first value wins. */
+  minBy(field: FieldOf<T, Ordered>, options: OperatorOptions = {}): Stream<T> {
+    return this.#roll("min-by", byField<T>(field, isLess), options)
+  }
+
+  /** Like {@link minBy}, with the value whose field is the greatest so far. */
+  maxBy(field: FieldOf<T, Ordered>, options: OperatorOptions = {}): Stream<T> {
+    return this.#roll(
+      "max-by",
+      byField<T>(field, (a, b) => a > b),
+      options,
+    )
+  }
+
+  #roll(kind: string, combine: (a: T, b: T) => T, options: OperatorOptions): Stream<T> {
+    const states = { result: valueState(this.codec) }
+    const f: ProcessFunction<K, T, typeof states, T> = (value, { result }) => {
+      const before = result.get()
+      const next = before === undefined ? value : combine(before, value)
+      result.set(next)
+      return next
+    }
+    const tap = processStep<K, typeof states, T>(
+      this.ownEdges(),
+      [{ codec: this.codec, key: this.route.key, f }],
+      states,
+      options,
+      kind,
+    )
+    return new Stream([tap], this.codec)
   }
 
   /**

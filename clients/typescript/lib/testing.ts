@@ -1,5 +1,5 @@
 /** Runs a job in a test, without a cluster and without Kafka. @module */
-import { Cells, column, type Encoded, pack, toBuffer } from "./columns.js"
+import { Cells, column, decode, type Encoded, pack, toBuffer } from "./columns.js"
 import { warnOnce } from "./copies.js"
 import { isOn } from "./environment.js"
 import {
@@ -16,6 +16,7 @@ import {
 import { Instance } from "./instance.js"
 import type { Job } from "./job.js"
 import { fill, type KafkaRecord } from "./kafka.js"
+import { keyEncoder } from "./keys.js"
 import { declines, retryOf } from "./policies.js"
 import type { Row } from "./reply.js"
 import { join } from "./testjoins.js"
@@ -31,7 +32,7 @@ type Due = { step: number; time: number; clock: Clock; waits: boolean; owner?: s
 type Waiting = { item: Item; argument: number }
 
 /** Returns the id of a key within a step. */
-const idOf = (step: number, { key }: Item) => `${step} ${key?.toString("hex")}`
+const idOf = (step: number, { key }: Pick<Item, "key">) => `${step} ${key?.toString("hex")}`
 
 /** The maximum number of event-time timers that a key's timers may set after the end of the input. */
 const TIMERS_AT_END = 1000
@@ -185,6 +186,26 @@ export class TestRun {
   standing(uid = "sink"): Written[] {
     const { items } = this.#sink(uid)
     return items.filter((item) => !isWithdrawn(item)).map(shown)
+  }
+
+  /**
+   * Returns what the operator with this uid has stored for a key: a value, an array for a list, or a Map. The result is undefined if
+   * the key has no value, and empty if its list or map has no content.
+   */
+  state<V = unknown>(uid: string, name: string, key: unknown): V | undefined {
+    const step = this.#step(uid)
+    const specs = this.job.plan.steps[step]?.function?.states ?? []
+    const index = specs.findIndex((spec) => spec.name === name)
+    const { states, key: keyType } = this.job.works[step] ?? {}
+    const { read, mapKeys } = states?.[name]?.stored ?? {}
+    if (index < 0 || !read || !keyType) {
+      const names = specs.map((spec) => spec.name).join(", ") || "none"
+      throw new Error(`the operator "${uid}" has no keyed state "${name}"; it has ${names}`)
+    }
+    const live = this.#live(step, idOf(step, { key: toBuffer(keyEncoder(keyType)(key)) }), index)
+    if (mapKeys) return new Map(live.map(({ mapKey, value }) => [decode(mapKeys, mapKey as Buffer), read(value)])) as V
+    const values = live.map(({ value }) => read(value))
+    return (specs[index]?.kind === StateKind.LIST ? values : values[0]) as V | undefined
   }
 
   #sink(uid: string): { items: Item[]; seen: number } {
@@ -353,10 +374,8 @@ export class TestRun {
   async #call(step: number, item: Item, keyed: boolean, call: DeepPartial<Call>, ceiling = Infinity): Promise<void> {
     const id = idOf(step, item)
     const watermark = Math.min(this.#now(step, "event"), ceiling, (this.#waiting.get(id)?.[0]?.item.time ?? Infinity) - 1)
-    const states = this.job.plan.steps[step]?.function?.states.map(({ kind, ttlMs, ttlReturnExpired }, state) => {
-      const live = this.#entries(id, state).filter(
-        ({ written }) => !ttlMs || ttlReturnExpired || written + Number(ttlMs) > this.#clock,
-      )
+    const states = this.job.plan.steps[step]?.function?.states.map(({ kind }, state) => {
+      const live = this.#live(step, id, state)
       const many = kind === StateKind.LIST || kind === StateKind.MAP
       return column([many ? pack(live.flatMap(({ mapKey, value }) => (mapKey ? [mapKey, value] : [value]))) : live[0]?.value])
     })
@@ -399,6 +418,12 @@ export class TestRun {
         }
       }
     }
+  }
+
+  /** Returns the entries of a key's state that have not expired. */
+  #live(step: number, id: string, state: number): Entry[] {
+    const { ttlMs, ttlReturnExpired } = this.job.plan.steps[step]?.function?.states[state] ?? {}
+    return this.#entries(id, state).filter(({ written }) => !ttlMs || ttlReturnExpired || written + Number(ttlMs) > this.#clock)
   }
 
   #entries(id: string, state: number): Entry[] {

@@ -17,8 +17,8 @@ export function join(how: Join, host: Host): Keyed {
   return how.kind === JoinKind.TABLE ? tableJoin(how, host) : asOfJoin(how, host)
 }
 
-function windowJoin({ assigner, leftOuter }: Join, host: Host): Keyed {
-  return panes(assigner as WindowAssigner, 0, host, async ({ end, sides }, label) => {
+function windowJoin({ assigner, leftOuter, allowedLatenessMs }: Join, host: Host): Keyed {
+  return panes(assigner as WindowAssigner, Number(allowedLatenessMs), host, async ({ end, sides }, label) => {
     const rights = inOrder(sides[1], host)
     for (const left of inOrder(sides[0], host)) {
       for (const right of rights.length || !leftOuter ? rights : [undefined]) await host.put(pairOf(left, right, end - 1, label))

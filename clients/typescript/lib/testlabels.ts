@@ -51,7 +51,7 @@ export function lagsOf(steps: Step[], strict: boolean): Lags[] {
     const grace = byEventTime && by.gapMs && (!strict || takes) ? 1 : 0
     found.push({
       lag: Math.max(0, ...before.map(({ lag, ownLag }) => lag + ownLag)),
-      ownLag: Number(window?.allowedLatenessMs ?? 0) + grace,
+      ownLag: Number((window ?? join)?.allowedLatenessMs ?? 0) + grace,
       provisional: makes || (takes && (isStateless(step) || (!!join && !by))),
     })
   }

@@ -55,10 +55,15 @@ export function revision(row: Buffer | null): Pick<WindowResult<never, never>, "
 /**
  * Defines which values of a key match. With `window`, values match if they are in the same window. With `between`, they match if
  * their times differ by an amount between two bounds. With `table`, each left value matches the latest row, or the row as of the
- * value's time. A row for which `deletes` returns true is removed from the table.
+ * value's time. A row for which `deletes` returns true is removed from the table. With `allowedLateness`, a window is kept
+ * for that many extra ms, and each late value makes the window emit all its pairs again.
  */
 export type JoinOptions<R> = OperatorOptions &
-  ({ window: Windows } | { between: [lower: number, upper: number] } | { table: "newest" | "as-of"; deletes?(row: R): boolean })
+  (
+    | { window: Windows; allowedLateness?: number }
+    | { between: [lower: number, upper: number] }
+    | { table: "newest" | "as-of"; deletes?(row: R): boolean }
+  )
 
 export const DAY = 86_400_000
 const WEEK = 7 * DAY
@@ -83,7 +88,9 @@ export function assigner(windows: Windows): DeepPartial<WindowAssigner> {
 }
 
 export function joinKind(how: JoinOptions<never>): DeepPartial<Join> {
-  if ("window" in how) return { kind: JoinKind.WINDOW, assigner: assigner(how.window) }
+  if ("window" in how) {
+    return { kind: JoinKind.WINDOW, assigner: assigner(how.window), allowedLatenessMs: duration(how.allowedLateness) }
+  }
   if ("between" in how) return { kind: JoinKind.INTERVAL, lowerMs: instant(how.between[0]), upperMs: instant(how.between[1]) }
   return { kind: how.table === "as-of" ? JoinKind.TABLE_AS_OF : JoinKind.TABLE }
 }

@@ -87,7 +87,48 @@ function service() {
 }
 const retried = hf.retry({ initialBackoff: 1, maxBackoff: 10, if: (error) => error instanceof assert.AssertionError })
 
+const prices = () => hf.fromValues([null, 5, 2, null, 7].map((price, id) => ({ id, price }))).keyBy(() => "all")
+const priced = (values: hf.Stream<{ id: number; price: number | null }>) => values.map(({ id, price }) => `${id}:${price}`)
+
 export const cases: Record<string, Case> = {
+  "a rolling reduce": {
+    stream: () =>
+      hf
+        .fromValues(["a1", "b1", "a2"])
+        .keyBy((word) => word[0] ?? "")
+        .reduce((a, b) => a + b),
+    want: ["a1", "b1", "a1a2"],
+  },
+  "a rolling sum skips nulls": { stream: () => priced(prices().sum("price")), want: ["0:null", "0:5", "0:7", "0:7", "0:14"] },
+  "a rolling minimum": { stream: () => priced(prices().min("price")), want: ["0:null", "0:5", "0:2", "0:2", "0:2"] },
+  "the value with the greatest field": {
+    stream: () => priced(prices().maxBy("price")),
+    want: ["0:null", "1:5", "1:5", "1:5", "4:7"],
+  },
+  "a window of all values": {
+    stream: () =>
+      show(
+        events([
+          ["a", 1],
+          ["b", 2],
+          ["c", 10],
+        ])
+          .windowAll({ size: 10 })
+          .count(),
+      ),
+    want: [" 0-10 2", " 10-20 1"],
+    options: { parallelism: 2 },
+  },
+  "a custom partitioning and a new chain lose nothing": {
+    stream: () =>
+      hf
+        .fromValues([1, 2, 3])
+        .partitionCustom((n) => n)
+        .map(String)
+        .map(Number, { startNewChain: true }),
+    want: [1, 2, 3],
+    options: { parallelism: 2 },
+  },
   "a branch does not see what another one changes": {
     stream() {
       const orders = hf.fromValues([1]).map(() => ({ cards: [new Card()], tags: new Map([["a", new Set([1])]]) }))

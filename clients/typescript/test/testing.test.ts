@@ -334,3 +334,42 @@ test("operators without uids are named after what they do, and the first of a ki
   visits.window({ size: 86_400_000 }).count().print()
   assert.throws(() => sink.job({ name: "plan" }), /two operators have the uid "window"/)
 })
+
+test("a test reads the state of a key", async () => {
+  const states = { last: hf.value(hf.string, { ttl: { ms: 10 } }), all: hf.list(hf.string), sizes: hf.map(hf.string, hf.integer) }
+  const run = await start(
+    words().process(states, (word, { last, all, sizes }) => {
+      last.set(word)
+      all.add(word)
+      sizes.set(word, word.length)
+    }),
+  )
+  await run.send(["a", "ab"])
+  const of = (key: string) => Object.keys(states).map((name) => run.state("process", name, key))
+  assert.deepEqual(of("a"), ["ab", ["a", "ab"], new Map(Object.entries({ a: 1, ab: 2 }))])
+  assert.deepEqual(of("b"), [undefined, [], new Map()])
+  await run.advance({ clock: 10 })
+  assert.equal(run.state("process", "last", "a"), undefined)
+  assert.throws(() => run.state("process", "lats", "a"), /it has last, all, sizes/)
+})
+
+test("a window join emits its pairs again within its lateness", async () => {
+  const keyed = (topics: string) => hf.fromKafka({ ...kafka, topics, uid: topics }).keyBy((word) => word[0] ?? "")
+  const pairs = keyed("source").leftJoin(keyed("right"), { window: { size: 10 }, allowedLateness: 5 })
+  const run = await start(pairs.map(({ left, right }) => `${left}+${right}`))
+  await run.send([{ value: "a1", timestamp: 1 }])
+  await run.advance({ watermark: 9 })
+  await run.send([{ value: "a2", timestamp: 2 }], "right")
+  await run.advance({ watermark: 14 })
+  await run.send([{ value: "a3", timestamp: 3 }], "right")
+  const values = (records: { value?: string }[]) => records.map(({ value }) => value)
+  assert.deepEqual([values(run.written()), values(run.standing())], [["a1+undefined", "a1+a2"], ["a1+a2"]])
+})
+
+test("startNewChain gives a function a step of its own", () => {
+  const { steps } = hf.fromKafka(kafka).map(String).map(String, { startNewChain: true }).toKafka(kafka).job({ name: "plan" }).plan
+  assert.deepEqual(
+    steps.map((step) => step.newChain),
+    [false, false, true, false],
+  )
+})
