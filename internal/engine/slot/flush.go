@@ -2,6 +2,8 @@ package slot
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
@@ -20,6 +22,8 @@ type flusher struct {
 	active     bool
 	left       int
 	dirtySince time.Time
+	// `holders` keep changes that are not in the store yet.
+	holders []Holder
 }
 
 // flushDelay returns how long a change may wait for its flush. The delay is longer with checkpoints, because no output then waits
@@ -32,7 +36,19 @@ func flushDelay(cfg *Config, checkpoints bool) time.Duration {
 	return cfg.FlushDelay
 }
 
-func (f *flusher) start() { f.active, f.left = true, f.store.Pending() }
+func (f *flusher) start() {
+	for _, h := range f.holders {
+		if err := h.Spill(); err != nil {
+			panic(fmt.Errorf("held values cannot be stored: %w", err)) // they were checked when they were added
+		}
+	}
+	f.active, f.left = true, f.store.Pending()
+}
+
+// `dirty` reports whether there are changes that the host lacks.
+func (f *flusher) dirty() bool {
+	return f.store.Dirty() || slices.ContainsFunc(f.holders, func(h Holder) bool { return h.Bytes() > 0 })
+}
 
 // `reset` ends a flush after its changes have been sent or sealed.
 func (f *flusher) reset() { f.active, f.dirtySince = false, time.Time{} }
@@ -55,7 +71,7 @@ func (f *flusher) sendSeal() bool {
 // sendDue starts a flush if one is due, and continues the flush while the window has room.
 func (f *flusher) sendDue() {
 	switch {
-	case !f.store.Dirty():
+	case !f.dirty():
 		f.dirtySince = time.Time{}
 	case f.dirtySince.IsZero():
 		f.dirtySince = time.Now()

@@ -28,6 +28,13 @@ const holdBytes = 24 << 20
 // AddHolder registers a Holder. Call AddHolder while the task is being created.
 func (rt *Runtime) AddHolder(h Holder) { rt.a.holders = append(rt.a.holders, h) }
 
+// AddFlushedHolder registers a Holder whose values also spill at the start of each flush, so that queries see them as soon as other
+// changes. That spill may come in the middle of a record, and must run no code of the program.
+func (rt *Runtime) AddFlushedHolder(h Holder) {
+	rt.AddHolder(h)
+	rt.a.flusher.holders = append(rt.a.flusher.holders, h)
+}
+
 // MayHold reports whether a Holder may keep values of the given total size.
 func (rt *Runtime) MayHold(bytes int) bool {
 	a := rt.a

@@ -281,6 +281,9 @@ func (rt *Runtime) CheckPieced(n int) error {
 	return rt.CheckValueBytes(n)
 }
 
+// FitsValue reports whether a value of n bytes is within the size limit.
+func (rt *Runtime) FitsValue(n int) bool { return n <= rt.a.slot.limits.value }
+
 // CheckValueBytes returns an error if a value of n bytes exceeds the size limit.
 func (rt *Runtime) CheckValueBytes(n int) error {
 	if limit := rt.a.slot.limits.value; n > limit {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -17,6 +18,8 @@ type List[T any] struct {
 	perItem int // overhead of each element, in bytes
 	scratch []byte
 	item    []byte
+	// `held` is nil unless elements can be held.
+	held *heldLists[T]
 }
 
 // NewList declares a state with a list for each key.
@@ -35,6 +38,9 @@ func NewList[T any](op *chain.Operator, d Spec[T]) (*List[T], error) {
 	if err != nil {
 		return nil, fmt.Errorf("state %q: %w", d.Name, err)
 	}
+	if c.Name == "json" && !d.TTL.Set {
+		s.held = newHeldLists(op, s.append)
+	}
 	return s, nil
 }
 
@@ -47,7 +53,7 @@ func (s *List[T]) Get() ([]T, error) {
 	var out []T
 	add := func(b []byte) error {
 		if out == nil {
-			out = make([]T, 0, e.CountElements())
+			out = make([]T, 0, e.CountElements()+s.held.count(e))
 		}
 		v, err := s.codec.Decode(b)
 		out = append(out, v)
@@ -61,7 +67,7 @@ func (s *List[T]) Get() ([]T, error) {
 	if err != nil {
 		return nil, s.wrap("get", err)
 	}
-	return out, nil
+	return s.held.appendTo(out, e), nil
 }
 
 // AddAll puts elements at the end of the list.
@@ -70,7 +76,19 @@ func (s *List[T]) AddAll(values ...T) error {
 	if err != nil || len(values) == 0 {
 		return err
 	}
-	if err = s.encode(values); err == nil && !s.op.Runtime.Divides() {
+	if len(values) == 1 && s.held != nil && s.held.add(e, &values[0]) {
+		return nil
+	}
+	if err := s.held.spill(e); err != nil {
+		return err
+	}
+	return s.append(e, values)
+}
+
+// `append` encodes values at the end of an entry's list.
+func (s *List[T]) append(e workingcopy.Entry, values []T) error {
+	err := s.encode(values)
+	if err == nil && !s.op.Runtime.Divides() {
 		more := len(s.scratch) + s.perItem*len(values)
 		if err = s.op.Runtime.CheckValueBytes(e.StoredBytes() + more); err != nil {
 			e.DropExpired()
@@ -96,6 +114,7 @@ func (s *List[T]) Update(values []T) error {
 		err = s.op.Runtime.CheckValueBytes(len(s.scratch) + s.perItem*len(values))
 	}
 	if err == nil {
+		s.held.drop(e)
 		err = e.Apply(statevalue.OpPut, s.scratch)
 	}
 	return s.wrap("update", err)
@@ -107,6 +126,7 @@ func (s *List[T]) Clear() error {
 	if err != nil {
 		return err
 	}
+	s.held.drop(e)
 	return s.wrap("clear", e.Apply(statevalue.OpDelete, nil))
 }
 
