@@ -54,7 +54,7 @@ type throttling struct {
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (t throttling) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c, info, err := t.TransportCredentials.ServerHandshake(raw)
+	c, info, err := t.TransportCredentials.ServerHandshake(quietly(raw))
 	if err != nil {
 		return nil, nil, err
 	}
