@@ -33,6 +33,9 @@ func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 	if host, ok := v.(*holdfastv1.HostMessage); ok && len(host.GetInput().GetBatch().GetValues()) >= sharedFrom {
 		return marshalInput(host.GetInput())
 	}
+	if operator, ok := v.(*holdfastv1.OperatorMessage); ok && len(operator.GetSinkOutput().GetBatch().GetValues()) >= sharedFrom {
+		return marshalOutput(operator.GetSinkOutput())
+	}
 	size := protobuf.Size(m)
 	how := protobuf.MarshalOptions{UseCachedSize: true}
 	if mem.IsBelowBufferPoolingThreshold(size) {

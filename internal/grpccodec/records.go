@@ -128,28 +128,47 @@ func cutField(b []byte, field protowire.Number) (before, content, after []byte, 
 // marshalInput encodes an Input so that its values come last, in a buffer of their own that is not a copy. gRPC reads that buffer after
 // Send has returned, so the values must never change.
 func marshalInput(input *holdfastv1.Input) (mem.BufferSlice, error) {
-	rest := without(input, inputValues[1]).(*holdfastv1.Input)
-	others, values := without(input.Batch, inputValues[2], keyLengths, valueLengths, timestamps, recordOrigins, recordOffsets), input.Batch.Values
-	room := buffers.Get(mostColumnBytes(input.Batch))
+	head, err := marshalHead(inputValues, input, input.Batch, 0)
+	if err != nil {
+		return nil, err
+	}
+	return mem.BufferSlice{mem.NewBuffer(head, buffers), mem.SliceBuffer(input.Batch.Values)}, nil
+}
+
+// marshalOutput encodes a SinkOutput. It copies the values, because their sender reuses them.
+func marshalOutput(output *holdfastv1.SinkOutput) (mem.BufferSlice, error) {
+	whole, err := marshalHead(outputValues, output, output.Batch, len(output.Batch.Values))
+	if err != nil {
+		return nil, err
+	}
+	*whole = append(*whole, output.Batch.Values...)
+	return mem.BufferSlice{mem.NewBuffer(whole, buffers)}, nil
+}
+
+// marshalHead encodes a message that has only `carrier`, up to the content of the batch's values. The buffer has room for `more` bytes.
+func marshalHead(path []protoreflect.FieldDescriptor, carrier proto.Message, batch *holdfastv1.OutputBatch, more int) (*[]byte, error) {
+	rest := without(carrier, path[1])
+	others := without(batch, path[2], keyLengths, valueLengths, timestamps, recordOrigins, recordOffsets)
+	room := buffers.Get(mostColumnBytes(batch))
 	defer buffers.Put(room)
-	columns := appendColumns((*room)[:0], input.Batch)
+	columns := appendColumns((*room)[:0], batch)
 	fieldBytes := func(field protoreflect.FieldDescriptor, content int) int {
 		return protowire.SizeTag(field.Number()) + protowire.SizeBytes(content)
 	}
-	batchBytes := proto.Size(others) + len(columns) + fieldBytes(inputValues[2], len(values))
-	inputBytes := proto.Size(rest) + fieldBytes(inputValues[1], batchBytes)
-	head := buffers.Get(fieldBytes(inputValues[0], inputBytes) - len(values))
+	batchBytes := proto.Size(others) + len(columns) + fieldBytes(path[2], len(batch.Values))
+	carrierBytes := proto.Size(rest) + fieldBytes(path[1], batchBytes)
+	head := buffers.Get(fieldBytes(path[0], carrierBytes) - len(batch.Values) + more)
 	how := proto.MarshalOptions{UseCachedSize: true}
-	b, err := how.MarshalAppend(beginField((*head)[:0], inputValues[0], inputBytes), rest)
+	b, err := how.MarshalAppend(beginField((*head)[:0], path[0], carrierBytes), rest)
 	if err == nil {
-		b, err = how.MarshalAppend(beginField(b, inputValues[1], batchBytes), others)
+		b, err = how.MarshalAppend(beginField(b, path[1], batchBytes), others)
 	}
 	if err != nil {
 		buffers.Put(head)
 		return nil, err
 	}
-	*head = beginField(append(b, columns...), inputValues[2], len(values))
-	return mem.BufferSlice{mem.NewBuffer(head, buffers), mem.SliceBuffer(values)}, nil
+	*head = beginField(append(b, columns...), path[2], len(batch.Values))
+	return head, nil
 }
 
 func beginField(b []byte, field protoreflect.FieldDescriptor, length int) []byte {

@@ -43,6 +43,22 @@ func TestInput_IsAnOrdinaryMessageOnTheWire(t *testing.T) {
 	}
 }
 
+func TestOutput_IsAnOrdinaryMessageOnTheWire(t *testing.T) {
+	for _, size := range []int{0, sharedFrom - 1, sharedFrom, 1 << 20} {
+		batch := batchOf(size)
+		batch.Partitions = []int32{-1}
+		sent := outputOf(5, batch)
+		data, err := Codec{}.Marshal(sent)
+		require.NoError(t, err)
+		want, got := proto.Clone(sent), new(holdfastv1.OperatorMessage)
+		clear(batch.Values)
+		require.NoError(t, proto.Unmarshal(data.Materialize(), got))
+		if data.Len() != proto.Size(want) || !proto.Equal(got, want) {
+			t.Errorf("an output with %d bytes of values has changed on its way", size)
+		}
+	}
+}
+
 func TestBorrowed_OtherMessagesOwnTheirBytes(t *testing.T) {
 	values := &holdfastv1.Values{Sections: []*holdfastv1.ValueSection{{Values: bytes.Repeat([]byte("v"), sharedFrom)}}}
 	sent := &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Values{Values: values}}

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Codec encodes and decodes values of one type. It is not safe for concurrent use.
@@ -107,29 +109,12 @@ func derived[T any]() (Codec[T], error) {
 	if err != nil {
 		return Codec[T]{}, err
 	}
-	// All values are encoded from and decoded into this variable, so that reflection causes no allocation.
-	room, zero := new(T), *new(T)
-	leaves := c.leaves(reflect.ValueOf(room).Elem())
-	w, r := new(writer), new(reader)
-	first := func(b []byte) (T, []byte, error) {
-		*room = zero // a panic may have left a partial value
-		*r = reader{b: b}
-		readLeaves(r, leaves)
-		v := *room
-		*room = zero
-		return v, r.b, r.err
-	}
+	x := newVariable[T](c)
 	return Codec[T]{
-		first: first,
-		Encode: func(dst []byte, v T) ([]byte, error) {
-			*room = v
-			*w = writer{b: dst}
-			writeLeaves(w, leaves)
-			*room = zero
-			return w.b, w.err
-		},
+		first:  x.decode,
+		Encode: x.encode,
 		Decode: func(b []byte) (T, error) {
-			v, rest, err := first(b)
+			v, rest, err := x.decode(b)
 			if err == nil && len(rest) > 0 {
 				err = errDamaged
 			}
@@ -191,7 +176,7 @@ func (r *reader) uvarint() uint64 {
 		r.b = r.b[1:]
 		return uint64(v)
 	}
-	v, n := binary.Uvarint(r.b)
+	v, n := protowire.ConsumeVarint(r.b)
 	r.advance(n)
 	return v
 }

@@ -26,61 +26,6 @@ type field struct {
 	of *coder
 }
 
-// leaf is a part of a variable, with the coder for that part.
-type leaf struct {
-	*coder
-	value reflect.Value
-	// `number` or `text` points to the part if it has one of the two most common types, which then need no reflection.
-	number *int64
-	text   *string
-}
-
-func leafOf(c *coder, v reflect.Value) leaf {
-	l := leaf{coder: c, value: v}
-	if v.CanInterface() {
-		l.number, _ = v.Addr().Interface().(*int64)
-		l.text, _ = v.Addr().Interface().(*string)
-	}
-	return l
-}
-
-func writeLeaves(w *writer, leaves []leaf) {
-	for i := range leaves {
-		switch l := &leaves[i]; {
-		case l.number != nil:
-			w.b = binary.AppendVarint(w.b, *l.number)
-		case l.text != nil:
-			w.b = append(binary.AppendUvarint(w.b, uint64(len(*l.text))), *l.text...)
-		default:
-			l.write(w, l.value)
-		}
-	}
-}
-
-func readLeaves(r *reader, leaves []leaf) {
-	for i := range leaves {
-		switch l := &leaves[i]; {
-		case l.number != nil:
-			*l.number = r.varint()
-		case l.text != nil:
-			*l.text = r.string()
-		default:
-			l.read(r, l.value)
-		}
-	}
-}
-
-// `leaves` flattens a variable into its fields, recursively, so that the fields need not be looked up for each value.
-func (c *coder) leaves(v reflect.Value) (all []leaf) {
-	if c.fields == nil {
-		return []leaf{leafOf(c, v)}
-	}
-	for _, f := range c.fields {
-		all = append(all, f.of.leaves(v.Field(f.at))...)
-	}
-	return all
-}
-
 // compiler builds coders. The coders are cached by type, because types may be recursive.
 type compiler struct{ known map[reflect.Type]*coder }
 

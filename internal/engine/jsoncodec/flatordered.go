@@ -63,7 +63,9 @@ func (s *flatStruct) decodeOrdered(b []byte, to unsafe.Pointer, texts *sharedStr
 		case flatString:
 			n = texts.setASCII(f.offset, t, at)
 		case flatInt64:
-			*(*int64)(field), n = shortInt(w)
+			if *(*int64)(field), n = shortInt(w); n == 0 {
+				*(*int64)(field), n = longInt(w, t.at(at+8))
+			}
 		case flatInt32:
 			var v int64
 			v, n = shortInt(w)
@@ -122,6 +124,20 @@ func shortInt(w uint64) (int64, int) {
 		return 0, 0
 	}
 	return valueOf(w, n), n
+}
+
+var wholePowersOfTen = [8]int64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7}
+
+// longInt is like shortInt for a number of 8 to 15 digits, such as a time in ms, at the start of two words.
+func longInt(first, second uint64) (int64, int) {
+	n := bits.TrailingZeros64(nonDigits(second)) / 8
+	if nonDigits(first) != 0 || n == 8 || byte(first) == '0' {
+		return 0, 0
+	}
+	if n == 0 {
+		return valueOf(first, 8), 8
+	}
+	return valueOf(first, 8)*wholePowersOfTen[n&7] + valueOf(second, n), 8 + n
 }
 
 // shortBool is like plainBool for the start of a word.

@@ -27,12 +27,13 @@ func TestOrdered_AgreesWithEncodingJSON(t *testing.T) {
 	const alphabet = "0019-+.e\"\\,:{} \x00\xc3\xb9/TZ"
 	r, flat, taken := rand.New(rand.NewPCG(4, 4)), traitsOf[orderedRow]().flat, 0
 	whole := func() int { return r.IntN(1<<r.IntN(30)) * pick(r, 1, 1, 1, -1) }
+	long := func() int64 { return r.Int64N(1<<r.IntN(63)) * pick[int64](r, 1, 1, 1, -1) }
 	number := func() string { return fmt.Sprintf("%.*f", r.IntN(7), float64(whole())/pick(r, 1, 1e2, 1e5)) }
 	text := func() string { return strings.Repeat("x", r.IntN(pick(r, 10, 20, 300))) + pick(r, "", "", "ü") }
 	for range 100_000 {
 		when := time.Unix(r.Int64N(4e9), r.Int64N(1e9)).UTC().Truncate(pick(r, 1, time.Millisecond, time.Second))
 		row := fmt.Appendf(nil, `{"A":%d,"B":"%s","C":%s,"D":"%s","a name of more than two words":%d,"sixteen char":"%s","G":"%s","H":%d%s}`,
-			whole(), text(), number(), number(), whole(), text(), when.Format(time.RFC3339Nano), whole(), pick(r, "", "", `,"B":"again"`, `,"I":1`))
+			long(), text(), number(), number(), whole(), text(), when.Format(time.RFC3339Nano), long(), pick(r, "", "", `,"B":"again"`, `,"I":1`))
 		for range r.IntN(3) {
 			at := r.IntN(len(row))
 			row = slices.Replace(row, at, at+r.IntN(2), []byte{alphabet[r.IntN(len(alphabet))]}[:r.IntN(2)]...)
