@@ -13,7 +13,10 @@ import (
 	"github.com/holdfast-io/holdfast/integration/harness"
 )
 
-var joinsBackend = flag.String("joins-backend", "rocksdb", "the state backend of BenchmarkGoJoins_ThreeKeys")
+var (
+	joinsBackend = flag.String("joins-backend", "rocksdb", "the state backend of BenchmarkGoJoins_ThreeKeys")
+	joinsRecords = flag.Int64("joins-records", 2_000_000, "the smaller input of BenchmarkGoJoins_ThreeKeys")
+)
 
 // A backfill has three keys. Each millisecond has one value. The values come in ascending runs that are in no order, as from
 // several files, so a join has to keep them all.
@@ -56,9 +59,9 @@ func BenchmarkGoJoins_ThreeKeys(b *testing.B) {
 		"table": func(l, r stream) pairs { return holdfast.TableJoin(byKey(l), rows(r), "join", withRow) },
 		"as-of": func(l, r stream) pairs { return holdfast.TableJoinAsOf(byKey(l), rows(r), "join", withRow) },
 	} {
-		for _, records := range []int64{2_000_000, 20_000_000} {
+		for _, records := range []int64{*joinsRecords, 10 * *joinsRecords} {
 			b.Run(fmt.Sprint(name, "/", records), func(b *testing.B) {
-				c := harness.InProcess(b, harness.Options{})
+				c := harness.Processes(b, harness.Options{})
 				log := slog.New(slog.NewTextHandler(b.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 				for b.Loop() {
 					env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(c.Addresses()...), holdfast.WithLogger(log))

@@ -3,6 +3,7 @@ package workingcopy
 import (
 	"encoding/binary"
 	"iter"
+	"math/bits"
 	"slices"
 )
 
@@ -58,7 +59,7 @@ func prefixOf[K anyKey](key K) uint64 {
 	return binary.BigEndian.Uint64(first[:])
 }
 
-// `cells` holds the cells of a map in key order, in short sorted chunks. Finding, adding or removing a cell takes logarithmic time,
+// `cells` holds the cells of a map in key order, in short sorted chunks. Finding, adding or removing a cell takes about logarithmic time,
 // and a range is read without sorting. A nil *cells is empty.
 type cells struct {
 	// `chunks` never contains an empty chunk.
@@ -68,8 +69,12 @@ type cells struct {
 	room [1][]cell
 }
 
-// chunkCells is the maximum number of cells in a chunk, and firstCells is the capacity of a new map.
+// chunkCells is the maximum number of cells in a chunk of a small map, and firstCells is the capacity of a new map.
 const chunkCells, firstCells = 64, 2
+
+// chunkLimit returns the number of cells at which a chunk is split. A split moves all later chunks in the list, so the chunks grow
+// with the cube root of the map's size. That balances the cost of splits against that of moving cells within a chunk.
+func (m *cells) chunkLimit() int { return max(chunkCells, 1<<(bits.Len(uint(m.count))/3+1)) }
 
 // Cursor is a position in a map. It is valid until the map changes.
 type Cursor struct {
@@ -191,7 +196,7 @@ func (m *cells) insert(at Cursor, c cell) {
 		at.chunk--
 		at.index = len(m.chunks[at.chunk])
 	}
-	if len(m.chunks[at.chunk]) >= chunkCells {
+	if len(m.chunks[at.chunk]) >= m.chunkLimit() {
 		at = m.split(at)
 	}
 	m.chunks[at.chunk] = slices.Insert(m.chunks[at.chunk], at.index, c)
@@ -205,7 +210,7 @@ func (m *cells) split(at Cursor) Cursor {
 	if at.index == len(chunk) {
 		keep = len(chunk)
 	}
-	upper := append(make([]cell, 0, chunkCells), chunk[keep:]...)
+	upper := append(make([]cell, 0, max(len(chunk), m.chunkLimit())), chunk[keep:]...)
 	clear(chunk[keep:])
 	m.chunks[at.chunk] = chunk[:keep]
 	m.chunks = slices.Insert(m.chunks, at.chunk+1, upper)
