@@ -210,7 +210,8 @@ func TestInstructions_HeldListElement(t *testing.T) {
 		measure, added := meteredPair(m), 0
 		j := startTickList(t, time.Hour, func(v tick, list *holdfast.ListState[tick]) error {
 			_, err := measure(v, v)
-			if added++; err != nil || added%8 != 0 {
+			added++
+			if err != nil || added%8 != 0 {
 				return err
 			}
 			_, err = list.Get()
