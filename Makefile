@@ -93,7 +93,7 @@ clean: ## remove bin/ and build/ (tools come back from their cache)
 QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|OperatorKill_GoesOn|AllNodesRestart|BoundedSource|Kinds_Filesystem|OperatorStates_Memory|Sink_ExactlyOnce|StopWithSavepoint_Filesystem|Membership_ReplaceNode|BadInput_Calls|TLS_LeaderKill|KeyBy_Counts|Shuffle_(BadGraphs|Completed))
 QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|OurCommands)
 # Pages of the manual whose commands take long. `make verify` runs them.
-LONG_PAGES        := ^TestPages_CommandsWork$$/^(failed-records|languages|savepoints|state).md$$
+LONG_PAGES        := ^TestPages_CommandsWork$$/^(failed-records|languages|reference_state|savepoints|state).md$$
 
 .PHONY: test
 test: needs-test build-bench venv-python venv-formats postgres ## the tests that find most, with one real Kafka: about eight minutes with warm caches
@@ -508,7 +508,6 @@ pictures: venv-python ## photograph the console for docs/images: two minutes, wi
 .PHONY: docs
 docs: ## write the reference pages of the configuration, the metrics and the connectors, and the dashboard
 	go generate ./internal/config
-	go test ./internal/rows/fileformat -run Page_HasEveryProperty -count=1 -update
 	go test ./stateserver/daemon -run _PageIsThe -count=1 -update
 	go generate ./internal/dashboard
 

@@ -11,7 +11,7 @@ import (
 
 // Starting a program again reuses the name of the program's ended job. The new job continues with both the state and the positions
 // of the old job, never with just one of the two. Because a supervisor may restart a program blindly, a plain start never revives a
-// job that the user has ended, and never starts empty where there used to be state. See the table in docs/operations.md.
+// job that the user has ended, and never starts empty where there used to be state. See the table in docs/reference/jobs.md.
 
 // judgeEnded refuses a submission that reuses the name of an ended job, or returns nil if a new job may start. j is the ended job,
 // or nil if only its name is remembered.

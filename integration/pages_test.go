@@ -14,7 +14,7 @@ import (
 
 var (
 	// firstCell is what a reader sees, in docs/troubleshooting.md, and lastCell the examples
-	// of docs/logging.md.
+	// of docs/reference/observing.md.
 	firstCell = regexp.MustCompile(`(?m)^\| ([^|]*) \|`)
 	lastCell  = regexp.MustCompile("(?m)^\\| `(?:error|warn|info|debug)` .* \\| ([^|]*) \\|$")
 	quoted    = regexp.MustCompile("`([^`]+)`")
@@ -25,7 +25,7 @@ var (
 func TestPages_MessagesAreInTheSource(t *testing.T) {
 	root := harness.ModuleRoot(t)
 	source := productionCode(t, root)
-	for page, cells := range map[string]*regexp.Regexp{"troubleshooting.md": firstCell, "logging.md": lastCell} {
+	for page, cells := range map[string]*regexp.Regexp{"troubleshooting.md": firstCell, "reference/observing.md": lastCell} {
 		text, err := os.ReadFile(filepath.Join(root, "docs", page))
 		require.NoError(t, err)
 		found := 0

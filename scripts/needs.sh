@@ -44,7 +44,7 @@ look() {
   need "Python's venv module" 'apt-get install python3-venv' python3 -c 'import ensurepip, venv'
   need 'xz, to unpack the stored data of releases' 'apt-get install xz-utils' has xz
   need 'curl, to test the cookbook' 'apt-get install curl' has curl
-  need 'openssl, to test the commands of docs/security.md' 'apt-get install openssl' has openssl
+  need 'openssl, to test the commands of docs/reference/security.md' 'apt-get install openssl' has openssl
 }
 
 look

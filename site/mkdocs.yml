@@ -63,38 +63,58 @@ nav:
           - docs/postgres-source.md
           - docs/postgres.md
           - docs/formats.md
-          - docs/types.md
           - docs/sinks.md
           - docs/own-connectors.md
+          - docs/through.md
       - Run it:
           - docs/production.md
           - docs/console.md
           - docs/observing.md
           - docs/releases.md
           - docs/savepoints.md
-          - docs/large-state.md
-          - docs/troubleshooting.md
       - Run a cluster:
           - docs/packages.md
           - docs/deployment.md
           - docs/kubernetes.md
+          - docs/sizing.md
           - docs/security.md
           - docs/operations.md
-          - docs/limits.md
           - docs/upgrades.md
   - Reference:
-      - docs/api.md
-      - reference/commands.md
-      - docs/configuration.md
-      - docs/connector-properties.md
-      - docs/errors.md
-      - docs/rest.md
-      - docs/roles.md
-      - docs/metrics.md
-      - docs/logging.md
-      - docs/traces.md
-      - docs/performance.md
-      - CHANGELOG.md
+      - docs/reference/README.md
+      - docs/troubleshooting.md
+      - Jobs:
+          - docs/reference/jobs.md
+          - docs/reference/state.md
+          - docs/reference/time.md
+          - docs/reference/failed-records.md
+          - docs/reference/observing.md
+          - docs/reference/flink.md
+      - Connectors:
+          - docs/reference/kafka.md
+          - docs/reference/files.md
+          - docs/reference/postgres.md
+          - docs/reference/formats.md
+          - docs/types.md
+          - docs/reference/connectors.md
+          - docs/connector-properties.md
+      - Clusters:
+          - docs/reference/cluster.md
+          - docs/reference/storage.md
+          - docs/limits.md
+          - docs/reference/security.md
+          - docs/roles.md
+          - docs/reference/upgrades.md
+      - Interfaces:
+          - docs/api.md
+          - reference/commands.md
+          - docs/rest.md
+          - docs/configuration.md
+          - docs/metrics.md
+          - docs/errors.md
+      - The project:
+          - docs/performance.md
+          - CHANGELOG.md
       - Clients:
           - Go API: reference/go/index.md
           - Python: clients/python/README.md

@@ -176,7 +176,7 @@ func (s *Server) diskCollectors() []prometheus.Collector {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "holdfast_stateserver_state_remote_reads_total", Help: "Reads of tables that went to another node or to the checkpoint storage.",
 		}, func() float64 { return float64(copies().RemoteReads) }),
-		gauge("state_standby_missing_bytes", "Size of the files that this node has yet to download as a keeper of standby copies.", func(*diskspace.Usage) int64 { return copies().MissingStandby }),
+		gauge("state_standby_missing_bytes", "Size of the files that this node has yet to download for its spare copies.", func(*diskspace.Usage) int64 { return copies().MissingStandby }),
 		gauge("disk_used_bytes", "Size of the files that jobs have in the state directory of this node.", func(u *diskspace.Usage) int64 { return u.Used }),
 		gauge("disk_allowed_bytes", "Size that the files of jobs may have on this node before the largest job is suspended.", func(u *diskspace.Usage) int64 { return u.Allowance }),
 	}

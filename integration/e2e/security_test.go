@@ -16,11 +16,11 @@ func TestProcess_TLSRotation(t *testing.T) {
 }
 
 // TestSecurityPage_CommandsWork starts a cluster with the certificates that the first commands of
-// docs/security.md make, and looks at what clients hear that show others.
+// docs/reference/security.md make, and looks at what clients hear that show others.
 func TestSecurityPage_CommandsWork(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	top := t.TempDir()
-	blocks := readPage(t, filepath.Join(harness.ModuleRoot(t), "docs/security.md"))
+	blocks := readPage(t, filepath.Join(harness.ModuleRoot(t), "docs/reference/security.md"))
 	cmd := exec.Command("bash", "-euc", blocks[slices.IndexFunc(blocks, (*block).runs)].text)
 	cmd.Dir = top
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -103,14 +103,14 @@ type TLSPeer struct {
 // State configures the state backends of a node.
 type State struct {
 	Directory string          `key:"state.directory" group:"Storage" derived:"the subdirectory state of data-dir" own:"true" about:"Directory for the working state of state backends. It is kept in the subdirectory holdfast-state. Only copies of checkpoint files survive a restart there, and they may be lost without harm. Each node needs its own."`
-	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/deployment.md."`
+	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/limits.md."`
 	// DiskMaxSize limits the disk space for the files of jobs. If DiskMaxSize is 0, the limit is derived from the free disk space.
-	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/operations.md."`
-	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Standby copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/large-state.md."`
+	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/limits.md."`
+	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Spare copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/sizing.md."`
 	// MemoryBudget limits the memory that jobs may use on the node. If MemoryBudget is 0, the budget is derived from the Go heap
 	// size.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
-	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"Time for which the state of a job that was cancelled or has failed can still be had. See docs/savepoints.md. 0 s: it is deleted at once."`
+	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"Time for which the state of a job that was cancelled or has failed can still be had. See docs/reference/jobs.md. 0 s: it is deleted at once."`
 	// TransferThreads is an option of the rocksdb backend. Its key has the same name as in Flink.
 	TransferThreads uint32 `key:"state.backend.rocksdb.checkpoint.transfer.thread.num" default:"4" min:"1" max:"64" nearest:"true" about:"Files of a rocksdb checkpoint that are copied at a time."`
 }
@@ -201,7 +201,7 @@ type Debug struct {
 // Job holds the defaults for settings that a job's program does not set itself. If a node's own configuration contains job
 // settings, the node applies only the checkpoint directory.
 type Job struct {
-	StateBackend  string          `key:"state.backend.type" group:"State" old:"state.backend" derived:"rocksdb if checkpoints go to a directory, else memory" values:"memory=jobmanager,filesystem=hashmap,rocksdb=forst" open:"the name of a factory that the nodes have" about:"Where working state lives. memory: in the memory of all nodes, replicated; filesystem: on the heap of the node that hosts the subtask; rocksdb: on that node's disk."`
+	StateBackend  string          `key:"state.backend.type" group:"State" old:"state.backend" derived:"rocksdb if checkpoints go to a directory, else memory" values:"memory=jobmanager,filesystem=hashmap,rocksdb=forst" open:"the name of a factory that the nodes have" about:"Where working state lives. memory: in the memory of all nodes, replicated; filesystem: on the heap of the node that hosts the subtask; rocksdb: on that node's disk, in Pebble."`
 	MemoryMaxSize flinkunits.Size `key:"state.memory.max-size" default:"5 mb" min:"1 bytes" max:"64 gb" about:"Largest size of one named state in one subtask, with the memory backend. Keys and values count. A job that names no backend gets memory if it sets this key, and otherwise has no such limit."`
 	FlushMaxDelay time.Duration   `key:"state.flush.max-delay" default:"1 s" min:"1 ms" about:"Age at which a process sends changed state to the cluster. Applies to jobs with checkpoints; without them each batch is sent."`
 	Parallelism   uint32          `key:"parallelism.default" default:"1" min:"1" max:"32768" zeroword:"auto" about:"Subtasks of each operator. HOLDFAST_PARALLELISM and the program override it. auto: as many as the processes of the job have slots."`
@@ -231,7 +231,7 @@ type Checkpointing struct {
 	SavepointDir    string          `key:"execution.checkpointing.savepoint-dir" old:"state.savepoints.dir,savepoints.state.backend.fs.dir" derived:"none: each savepoint must name one" syntax:"directory" about:"Directory for savepoints that name none."`
 	Storage         string          `key:"execution.checkpointing.storage" old:"state.checkpoint-storage" derived:"filesystem if a directory is set, else jobmanager" values:"jobmanager,filesystem" about:"Where checkpoints are kept. jobmanager: in the log, for small state; filesystem: in execution.checkpointing.dir."`
 	Retention       string          `key:"execution.checkpointing.externalized-checkpoint-retention" default:"NO_EXTERNALIZED_CHECKPOINTS" values:"NO_EXTERNALIZED_CHECKPOINTS,DELETE_ON_CANCELLATION,RETAIN_ON_CANCELLATION" about:"What happens to checkpoints when a job is cancelled or fails. NO_EXTERNALIZED_CHECKPOINTS: they are deleted; DELETE_ON_CANCELLATION: kept only if it failed; RETAIN_ON_CANCELLATION: kept in both cases. Keeping them needs execution.checkpointing.dir."`
-	Incremental     bool            `key:"execution.checkpointing.incremental" old:"state.backend.incremental" default:"true" about:"Write only what changed since the previous checkpoint, if the state backend supports it. The default needs execution.checkpointing.dir, and a running job keeps its setting until its next release."`
+	Incremental     bool            `key:"execution.checkpointing.incremental" old:"state.backend.incremental" default:"true" about:"Write only what changed since the previous checkpoint, if the state backend supports it. The default needs execution.checkpointing.dir, and a running job keeps its setting until its next version."`
 	InlineThreshold flinkunits.Size `key:"execution.checkpointing.data-inline-threshold" old:"state.storage.fs.memory-threshold,state.backend.fs.memory-threshold" default:"20 kb" min:"1 bytes" max:"1 mb" nearest:"true" about:"Largest state of a subtask that is kept in the log with the checkpoint. Larger state goes into a file."`
 }
 

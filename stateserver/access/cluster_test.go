@@ -39,7 +39,7 @@ func TestSetRules_LocksNobodyOutUnasked(t *testing.T) {
 	admin.must(t, setRules, change(1, true, lost))
 	admin.refused(t, codes.PermissionDenied, "needs the role administer", setRules, change(2, true))
 
-	// The way back of docs/security.md.
+	// The way back of docs/reference/security.md.
 	administrators = "client"
 	r.Restart(0)
 	r.allow()

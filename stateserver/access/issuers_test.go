@@ -35,7 +35,7 @@ var issuers = map[string]struct {
 
 func TestOIDC_TableOfIssuers(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/security.md")
+	page, err := os.ReadFile("../../docs/reference/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestOIDC_TableOfIssuers(t *testing.T) {
 			t.Parallel()
 			_, row, found := strings.Cut(string(page), "\n| "+name+" | ")
 			if !found {
-				t.Fatal("docs/security.md has no row for it")
+				t.Fatal("docs/reference/security.md has no row for it")
 			}
 			cells := strings.SplitN(strings.NewReplacer("`", "", "–", "").Replace(row), " | ", 7)
 			userClaim, groupsClaim, scopes, user, group := cells[1], cells[2], cells[3], cells[4], cells[5]

@@ -253,7 +253,7 @@ func (i *issuer) missingGroups(claims map[string]any) string {
 			"use app roles (access.oidc.groups-claim: roles), or have it send only the groups that are assigned to the application"
 	default:
 		return fmt.Sprintf("The user has no groups here, because the token has no claim %q (access.oidc.groups-claim); "+
-			"docs/security.md has the settings for each issuer", name)
+			"docs/reference/security.md has the settings for each issuer", name)
 	}
 }
 

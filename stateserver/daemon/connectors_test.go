@@ -5,11 +5,18 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/csv"
+	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
+	"github.com/holdfast-io/holdfast/internal/rows/parquet"
+	"github.com/holdfast-io/holdfast/internal/rows/registry"
+	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 	"github.com/holdfast-io/holdfast/internal/settings"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -20,8 +27,9 @@ func TestConnectors_PageIsTheTable(t *testing.T) {
 	const page = "../../docs/connector-properties.md"
 	table, err := newConnectors(nil, nil)
 	require.NoError(t, err)
-	want := "# Properties of connectors\n\n`make docs` writes this page from the code. [Formats](formats.md) and [Kafka](kafka.md) list their own properties.\n" +
-		sections("source", table.Sources) + sections("sink", table.Sinks) + "\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{})
+	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code. [Kafka](reference/kafka.md#properties) has its own list.\n" +
+		sections("source", table.Sources) + sections("sink", table.Sinks) + "\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{}) +
+		"\n## Formats\n" + formatSections()
 	if *update {
 		require.NoError(t, os.WriteFile(page, []byte(want), 0o644))
 	}
@@ -34,6 +42,28 @@ func sections[K connector.Kind](noun string, kinds map[string]K) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
 		if all := kinds[name].Settings(); len(all) > 0 {
 			text += fmt.Sprintf("\n## The %s `%s`\n\n%s", noun, name, settings.Table(all...))
+		}
+	}
+	return text
+}
+
+func formatSections() (text string) {
+	for _, section := range []struct {
+		title    string
+		settings any
+	}{
+		{"All formats but `text`", rows.Settings{}}, {"Files but `text`", rows.FileSettings{}},
+		{"Sources of text files", textfile.ReadSettings{}}, {"Sinks of text files", textfile.WriteSettings{}},
+		{"CSV and JSON sources", textfile.DateSettings{}},
+		{"CSV sources and sinks", csv.Format{}}, {"CSV sources", csv.ReadSettings{}}, {"CSV sinks", csv.WriteSettings{}},
+		{"Parquet sinks", parquet.WriteSettings{}}, {"Kafka sources and sinks", messageformat.Settings{}},
+		{"Kafka sources", messageformat.Source{}}, {"Kafka sinks", messageformat.Sink{}}, {"Reaching a registry", registry.Settings{}},
+	} {
+		text += "\n### " + section.title + "\n\n"
+		for line := range strings.Lines(settings.Table(section.settings)) {
+			if !strings.HasPrefix(line, "| `") || !strings.Contains(text, line) { // embedded settings are listed once
+				text += line
+			}
 		}
 	}
 	return text

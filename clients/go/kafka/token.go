@@ -18,7 +18,7 @@ type OAuthBearerToken struct {
 type TokenFunc func(context.Context) (OAuthBearerToken, error)
 
 // WithOAuthBearerToken returns the source with a function that supplies tokens for sasl.mechanism=OAUTHBEARER. By default the
-// properties say where tokens come from: see docs/kafka.md.
+// properties say where tokens come from: see docs/reference/kafka.md.
 func (s *Source) WithOAuthBearerToken(token TokenFunc) *Source {
 	c := *s
 	c.token = token

@@ -67,20 +67,21 @@ def test_parts_of_programs_have_what_they_need():
     assert states == {"count"}
 
 
-@pytest.mark.parametrize("page", ["files", "formats", "own-connectors"])
-def test_examples_of_connectors_make_a_job(page):
+@pytest.mark.parametrize("pages", [["files"], ["formats"], ["own-connectors", "reference/connectors"]])
+def test_examples_of_connectors_make_a_job(pages):
     env, row = hf.StreamExecutionEnvironment("node.invalid:1"), dataclasses.make_dataclass("Row", [("id", int)])
     given = env.from_collection([], uid="given")
     defined = vars(hf) | {"env": env, "orders": given, "alerts": given, "Order": row, "User": row, "timedelta": timedelta}
     defined |= {"kafka": {"bootstrap.servers": "kafka.invalid:9092"}, "crm": SimpleNamespace(find=print)}
-    for part in examples_of(f"../../docs/{page}.md"):
-        exec(part, defined)
+    for page in pages:
+        for part in examples_of(f"../../docs/{page}.md"):
+            exec(part, defined)
     assert len(env.job_spec("job").operators) > 2
 
 
 def test_examples_of_time():
     defined = {}
-    for part in examples_of("../../docs/time.md"):
+    for part in examples_of("../../docs/time.md") + examples_of("../../docs/reference/time.md"):
         exec(part, defined)
     test = StreamTest(lambda pages: pages.key_by(lambda page: page.split("/")[0]).process(defined["per_minute"]))
     test.send("anna/home", "ben/cart", "anna/cart/pay", at=1)

@@ -6,7 +6,7 @@ import type { Codec } from "./columns.js"
 import { printSinkRow } from "./rowjson.js"
 import { fieldOf, type RowType, type UntypedRow, untypedRow } from "./rows.js"
 
-/** Properties from docs/formats.md or docs/connector-properties.md. They override the typed options. */
+/** Properties from docs/connector-properties.md. They override the typed options. */
 export type Properties = Record<string, string | number | boolean | readonly string[] | undefined>
 
 /** A format in which a source reads values of type `T`. */

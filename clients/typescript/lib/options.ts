@@ -42,7 +42,7 @@ export type RecordErrorAction = "fail" | "skip" | { retry: RetryOptions } | Kafk
 /** How the nodes reach Kafka. The program itself does not connect to Kafka. */
 export interface KafkaOptions extends OperatorOptions {
   bootstrapServers: string
-  /** Kafka properties from docs/kafka.md, such as `security.protocol`. */
+  /** Kafka properties from docs/reference/kafka.md, such as `security.protocol`. */
   properties?: Record<string, string>
 }
 

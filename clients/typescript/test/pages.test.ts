@@ -15,6 +15,7 @@ declare const orders: Stream<Order>, payments: Stream<{ number: string }>, inser
 declare const totals: Stream<{ customer: string }>, alerts: Stream<string>, bootstrapServers: string, url: string
 declare const helpdesk: { list(cursor: string, limit: number): Promise<{ found: string[]; token: string }> }
 declare const crm: { find(customer: string): Promise<{ name: string }> }
+declare const pages: Stream<string>
 declare class DatabaseError {}
 `
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -27,7 +28,7 @@ function examplesOf(page: string): string {
 }
 
 test("the examples of the manual compile", () => {
-  const connectors = ["files", "formats", "postgres", "postgres-source", "own-connectors"]
+  const connectors = ["files", "formats", "postgres", "postgres-source", "own-connectors", "reference/connectors"]
   const pages = ["state", "time", "failed-records", ...connectors, "observing", "testing-jobs"]
   writeFileSync(path("examples.ts"), prelude + pages.map(examplesOf).join(""))
   const flags = ["--ignoreConfig", "--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"]

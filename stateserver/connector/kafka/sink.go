@@ -16,7 +16,7 @@ type Sink struct{ clients refcount.Map[*Client] }
 // NewSink returns the connector.
 func NewSink() *Sink { return &Sink{refcount.New((*Client).Close)} }
 
-// Settings implements [connector.Sink]. The properties are Kafka's own. docs/kafka.md lists them.
+// Settings implements [connector.Sink]. The properties are Kafka's own. docs/reference/kafka.md lists them.
 func (*Sink) Settings() []any { return nil }
 
 // Check implements [connector.Sink]. Brokers need no grant, but a registry does.

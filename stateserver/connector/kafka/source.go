@@ -19,7 +19,7 @@ const patternProperty = "topic-pattern"
 // Source implements [connector.Source] with the Go client's Kafka source.
 type Source struct{}
 
-// Settings implements [connector.Source]. docs/kafka.md lists the properties.
+// Settings implements [connector.Source]. docs/reference/kafka.md lists the properties.
 func (Source) Settings() []any { return nil }
 
 // Traits implements [connector.Source].

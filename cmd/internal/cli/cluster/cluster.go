@@ -66,7 +66,7 @@ below each --data-root.
 
 With --tls-dir, all ports use TLS. The directory must contain ca.crt, client.crt and
 client.key, and a certificate and key for each node, such as n1.crt and n1.key.
-docs/security.md shows how to create them.
+docs/reference/security.md shows how to create them.
 
 The command looks for holdfastd at the path in HOLDFASTD, then in the directory of this
 program, then in PATH.`,

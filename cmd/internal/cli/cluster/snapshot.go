@@ -242,7 +242,7 @@ reading where its source properties say. All other jobs are SUSPENDED with STATE
 
 Make sure that no node of the old cluster runs any more: operators that still reach one
 would continue there. Kafka may contain more output of exactly-once sinks than the file
-knows of: docs/operations.md describes what to do before the new cluster starts.`,
+knows of: docs/reference/storage.md says what to do before the new cluster starts.`,
 		Example: "  holdfast snapshot restore backup.snap --data-dir /var/lib/holdfast\n  holdfast snapshot restore backup.snap --dir ./hf2 --nodes 3",
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data directory to make; it must be new or empty")

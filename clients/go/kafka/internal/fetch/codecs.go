@@ -11,7 +11,7 @@ import (
 
 var (
 	// errOld means that a batch has a format from before Kafka 0.11.
-	errOld = errors.New("the partition has records in a format from before Kafka 0.11, which this engine cannot read; set engine=librdkafka to read them (docs/kafka.md)")
+	errOld = errors.New("the partition has records in a format from before Kafka 0.11, which this engine cannot read; set engine=librdkafka to read them (docs/reference/kafka.md)")
 	// errLarge means that a batch would exceed the memory limit when decompressed.
 	errLarge = errors.New("a decompressed record batch is larger than receive.message.max.bytes")
 )

@@ -68,7 +68,7 @@ public final class StreamExecutionEnvironment {
 
     /**
      * Makes the methods of Flink's API behave as they do in Flink, and selects strict time ({@code pipeline.flink-semantics}).
-     * Call this method before the first source is added. docs/migration.md says what changes.
+     * Call this method before the first source is added. docs/reference/flink.md says what changes.
      */
     public StreamExecutionEnvironment enableFlinkSemantics() {
         return configure(new Configuration().setString("pipeline.flink-semantics", "true"));

@@ -243,8 +243,8 @@ class FlinkApiTest {
 
     @Test
     void eachDifferenceOfThePageHasItsTest() throws IOException {
-        String page = Files.readString(Path.of("../../docs/migration.md"));
-        List<String> rows = page.substring(page.indexOf("### What still differs")).lines().dropWhile(line -> !line.startsWith("|---"))
+        String page = Files.readString(Path.of("../../docs/reference/flink.md"));
+        List<String> rows = page.substring(page.indexOf("## What still differs")).lines().dropWhile(line -> !line.startsWith("|---"))
                 .skip(1).takeWhile(line -> line.startsWith("|")).map(row -> row.replaceAll(".*\\| `(\\w+)` \\|$", "$1")).toList();
         List<String> tests = new ArrayList<>();
         try (java.util.stream.Stream<Path> files = Files.walk(Path.of("src/test/java"))) {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Jobs with Flink's semantics. The expected results are those of Flink 2.2, except in the tests whose names begin with "differs":
- * each of those shows a row of the table of differences in docs/migration.md.
+ * each of those shows a row of the table of differences in docs/reference/flink.md.
  */
 abstract class FlinkJobs extends ValueJobs {
     /** Equal by its id alone. */

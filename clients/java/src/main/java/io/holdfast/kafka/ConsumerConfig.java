@@ -1,6 +1,6 @@
 package io.holdfast.kafka;
 
-/** The names of common properties of a source, as in Kafka's class of the same name. docs/kafka.md lists all properties. */
+/** The names of common properties of a source, as in Kafka's class of the same name. docs/reference/kafka.md has more. */
 public final class ConsumerConfig {
     public static final String BOOTSTRAP_SERVERS_CONFIG = "bootstrap.servers";
     public static final String GROUP_ID_CONFIG = "group.id";

@@ -5,7 +5,7 @@ import io.holdfast.functions.Sink;
 import io.holdfast.runtime.Modes;
 import java.util.*;
 
-/** Writes to Kafka topics. This class is its own builder. docs/kafka.md lists the properties. */
+/** Writes to Kafka topics. This class is its own builder. docs/reference/kafka.md lists the properties. */
 public final class KafkaSink<T> implements Sink<T> {
     private final Settings<io.holdfast.simple.v1.KafkaSink.Builder> settings;
 

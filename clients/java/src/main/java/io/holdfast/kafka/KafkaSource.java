@@ -12,7 +12,7 @@ import java.util.*;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Reads Kafka topics. This class is its own builder. docs/kafka.md lists the properties. */
+/** Reads Kafka topics. This class is its own builder. docs/reference/kafka.md lists the properties. */
 public final class KafkaSource<T> implements Source<T, Object, Object> {
     private final Settings<io.holdfast.simple.v1.KafkaSource.Builder> settings;
 
