@@ -527,7 +527,7 @@ class KeyedStream(DataStream):
         With `as_of`, `late_output` gets the values that are behind the watermark. `row_type` is the type of the rows, as for a
         state. By default it comes from the type of `table`, or from the annotation of the function's second parameter."""
         selector = table._inputs[0].selector if isinstance(table, KeyedStream) else None
-        row_type = row_type or table_row(table._type() or table._annotated(), function, selector is not None)
+        row_type = row_type or table_row(table._type(), table._annotated(), function, selector is not None)
         value_type = self._stored_type() if as_of else self._type()  # a released job may have values that never had to wait
         join = replace(join_of(function, how, (value_type, row_type), late_output), table_key=selector)
         for given in table._inputs:

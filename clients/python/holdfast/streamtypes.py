@@ -37,18 +37,25 @@ def as_dataclass(type_: Any) -> Any:
     return type_ if isinstance(type_, type) and dataclasses.is_dataclass(type_) and type_ is not Change else None
 
 
-def table_row(values: Any, function: Any, keyed: bool) -> Any:
-    """Returns the class of the rows of a table whose stream has the type `values`, for a join with the given function."""
+def table_row(declared: Any, annotated: Any, function: Any, keyed: bool) -> Any:
+    """Returns the type of the rows of a table, or None. `declared` and `annotated` are types of the table's stream, and
+    `function` is the join's function. Annotations count only for classes with fields, because other rows may already be stored
+    without a type."""
+    if changed_type(declared):
+        return changed_type(declared)
+    values = declared or annotated
     kind, args = parts(values)
-    found = changed_type(values) or (values if keyed and has_fields(values) else None)
-    if found is None and kind is tuple and len(args) == 2 and has_fields(_without_none(args[1])):
-        found = _without_none(args[1])
+    candidates = (
+        changed_type(values), values if keyed else None, args[1] if kind is tuple and len(args) == 2 else None,
+        _second_parameter(function),
+    )
+    return next(filter(has_fields, map(_without_none, candidates)), None)
+
+
+def _second_parameter(function: Any) -> Any:
     annotations = _annotations(function)
-    if found is None and annotations:
-        names = list(inspect.signature(function).parameters)
-        second = _without_none(annotations.get(names[1])) if len(names) > 1 else None
-        found = second if has_fields(second) else None
-    return found
+    names = list(inspect.signature(function).parameters) if annotations else []
+    return annotations.get(names[1]) if len(names) > 1 else None
 
 
 def check_field(what: str, type_: Any, field: Any) -> None:

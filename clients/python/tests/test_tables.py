@@ -6,6 +6,7 @@ from typing import NamedTuple
 import pytest
 
 import holdfast as hf
+from holdfast.streamtypes import table_row
 from holdfast.testing import StreamTest
 
 
@@ -98,3 +99,8 @@ def test_a_misspelt_field_is_found_when_the_job_is_built(use):
     rows = hf.StreamExecutionEnvironment().from_collection([Airline("a", "k")], Airline)
     with pytest.raises(hf.JobProgramError, match="'nmae', which Airline does not have; did you mean 'name'"):
         use(rows.map(renamed).key_by(lambda airline: airline.code))
+
+
+def test_annotations_do_not_change_how_plain_rows_are_stored():
+    assert table_row(None, hf.Change[dict], None, False) is None
+    assert table_row(None, tuple[str, dict], None, False) is None
