@@ -29,7 +29,7 @@ var endings = map[string]func(l *Log, n uint64){
 	},
 }
 
-// The table of docs/operations.md: who starts the program of a job that has ended, and what comes of it.
+// The table of docs/reference/jobs.md: who starts the program of a job that has ended, and what comes of it.
 func TestAgain_StatusAndWhoStarts(t *testing.T) {
 	const refused, fresh = -1, 0
 	for _, c := range []struct {

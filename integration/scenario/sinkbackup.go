@@ -17,7 +17,7 @@ import (
 // With goOn a person says that what the backup has is published: nothing is lost, and what
 // the lost cluster put out behind the backup is there twice. Else the job begins from a
 // newer checkpoint of the lost cluster, of which a copy was made: nothing is there twice
-// (docs/operations.md).
+// (docs/reference/storage.md).
 func SinkBackup(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, target SinkTarget, goOn bool) {
 	cfg.Slots, cfg.Partitions = 2, 2
 	cfg = withOutput(cfg, target)
