@@ -117,8 +117,8 @@ func (e *StreamExecutionEnvironment) Parallelism() int { return e.job.Parallelis
 // [KeyByCoPartitioned], the source must not have more partitions than this.
 func (e *StreamExecutionEnvironment) SetMaxParallelism(n int) { e.job.MaxParallel = n }
 
-// SetFlushMaxDelay sets how long a change of state may wait before it is sent to the node, in a job with checkpoints. The default
-// is 1 second.
+// SetFlushMaxDelay limits how long a change of state waits before it is sent to the node. In a job with checkpoints, a change waits
+// for the next checkpoint, but at most five times d. Without checkpoints each batch is sent. The default for d is 1 second.
 func (e *StreamExecutionEnvironment) SetFlushMaxDelay(d time.Duration) {
 	if d < time.Millisecond {
 		e.job.Problem(fmt.Errorf("the flush delay must be at least 1 ms, got %s", d))
