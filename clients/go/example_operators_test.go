@@ -183,6 +183,22 @@ func ExampleIntervalJoin() {
 	// Output: [tea:true jam:false]
 }
 
+func ExampleRowsAsTable() {
+	test, stop := newTest()
+	defer stop()
+	orders, earlier := holdfasttest.NewInput[Order](test), holdfasttest.NewInput[Order](test)
+
+	table := holdfast.RowsAsTable(earlier.Stream, "table", customer)
+	pairs := holdfast.TableJoin(holdfast.KeyBy(orders.Stream, customer), table, "earlier",
+		holdfast.InnerJoin(func(o, last Order) (string, error) { return o.Item + " after " + last.Item, nil }))
+
+	out := holdfasttest.NewOutput(test, pairs)
+	earlier.Send(Order{"ann", "jam", 200}, Order{"ann", "bun", 100}, Order{"bob", "pie", 400})
+	orders.Send(Order{"ann", "tea", 300})
+	fmt.Println(out.Take())
+	// Output: [tea after bun]
+}
+
 func ExampleTableJoin() {
 	test, stop := newTest()
 	defer stop()

@@ -93,6 +93,12 @@ type Change[T any] struct {
 	Time time.Time `json:"time,omitzero"`
 }
 
+// RowsAsTable turns rows, such as those of a file, into the table of a [TableJoin] or [TableJoinAsOf]. The function `key` returns the
+// key of a row. Each row replaces the previous row of its key.
+func RowsAsTable[K Key, T any](rows *DataStream[T], uid string, key func(T) K) *DataStream[TableRow[K, T]] {
+	return Map(rows, uid, MapOf(func(row T) (TableRow[K, T], error) { return TableRow[K, T]{Key: key(row), Value: &row}, nil }))
+}
+
 // ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. The function `key` returns the primary key of a
 // row.
 //
