@@ -79,6 +79,11 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
                 stream.type, function);
     }
 
+    /** Like {@link #reduce(ReduceFunction, ProcessWindowFunction)}, with a function that receives no context. */
+    public <R> SingleOutputStreamOperator<R> reduce(ReduceFunction<T> reduce, WindowFunction<T, R, K, W> function) {
+        return reduce(reduce, new Applied<>(function));
+    }
+
     /** Returns the function's result for each window. */
     public <A, R> SingleOutputStreamOperator<R> aggregate(AggregateFunction<T, A, R> function) {
         return aggregate(function, WindowedStream.<R, K, W>asItIs());
