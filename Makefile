@@ -119,6 +119,16 @@ test-quick-e2e:
 test-long-pages: build-bench venv-python
 	HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(INTEGRATION_LIMIT) $(CLUSTER_FLAGS) -run='$(LONG_PAGES)'
 
+TUTORIAL := HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(INTEGRATION_LIMIT) $(CLUSTER_FLAGS)
+
+.PHONY: test-tutorial
+test-tutorial: build postgres ## every step of the tutorial in each language
+	$(TUTORIAL) -run='^TestTutorial_EveryStep$$' $(TEST_ARGS)
+
+.PHONY: test-installations
+test-installations: build ## the tutorial's first job with each client, installed from a package and from a git URL
+	HOLDFAST_TEST_INSTALLATIONS=1 HOLDFAST_TEST_KAFKA=none $(TUTORIAL) -run='^TestTutorial_Installations$$' $(TEST_ARGS)
+
 # A third package uses the processors while others wait for timeouts.
 .PHONY: test-short
 test-short:
@@ -133,12 +143,12 @@ test-all: test-unit test-python test-typescript test-java test-compat test-gener
 
 .PHONY: sample
 sample: export QUICK_INTEGRATION := $(QUICK_INTEGRATION)
-sample: export QUICK_E2E := $(QUICK_E2E)
+sample: export QUICK_E2E := $(QUICK_E2E)|^TestTutorial_
 sample: build-bench build-next venv-python ## one part in SAMPLE_PARTS of what `make test` leaves out: first what concerns changed packages, then by the date
 	scripts/sample.sh $(SAMPLE_PARTS)
 
 .PHONY: release-check
-release-check: build-released verify test-all test-upgrade generated race planted conformance conformance-planted model-full matrix savepoints restores large-state large-files crashpoints releases languages chaos test-packages ## all of the above and the long runs: hours
+release-check: build-released verify test-all test-upgrade generated race planted conformance conformance-planted model-full matrix savepoints restores large-state large-files crashpoints releases languages chaos test-packages test-installations ## all of the above and the long runs: hours
 
 .PHONY: test-unit
 test-unit: ## packages other than integration, no network (limit UNIT_LIMIT)

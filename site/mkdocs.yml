@@ -29,6 +29,7 @@ markdown_extensions:
 nav:
   - Start:
       - README.md
+      - docs/tutorial.md
       - docs/choosing.md
       - docs/concepts.md
       - docs/migration.md

@@ -22,11 +22,12 @@ DATA = {".csv": "text", ".json": "json", ".jsonl": "json", ".avsc": "json", ".sq
 
 BLOCK = re.compile(r"^```(\w+).*\n(?:(?!```).*\n)*```\n", re.MULTILINE)
 BLOCKS = re.compile(rf"(?:^```(?:{'|'.join(TABS)})\b.*\n(?:(?!```).*\n)*```\n\n?){{2,}}", re.MULTILINE)
+DETAILS = re.compile(r"<details(?: open)?><summary>(\w+)</summary>\n+(.*?\n)\n*</details>\n+", re.DOTALL)
 CODE_OR_LINK = re.compile(r"(`+).+?\1|(?<=\]\()(?P<path>[^\s):#]+)(?=[)#])", re.DOTALL)
 
 
 def tab(language: str, content: str) -> str:
-    return f'=== "{TABS[language]}"\n\n{textwrap.indent(content, "    ")}\n'
+    return f'=== "{TABS.get(language, language)}"\n\n{textwrap.indent(content, "    ")}\n'
 
 
 def as_tabs(adjacent: re.Match[str]) -> str:
@@ -45,7 +46,7 @@ def convert(text: str, titles: bool = False) -> str:
     if titles:
         text = re.sub(r"(?m)^(```\w+) (\S+\.\w+)$", r'\1 title="\2"', text)
     text = re.sub(r"(?m)^( *```\w+) (?!title=).*$", r"\1", text)
-    return BLOCKS.sub(as_tabs, text)
+    return DETAILS.sub(lambda details: tab(details[1], details[2]), BLOCKS.sub(as_tabs, text))
 
 
 def listing(file: Path, language: str, base: Path) -> str:

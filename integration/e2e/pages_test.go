@@ -26,6 +26,7 @@ import (
 //
 // Kafka is at localhost:9092. A block in an HTML comment is for the test alone. Longer scripts are in the
 // file of the page's name in testdata/pages, where the empty block "page" stands for the page's own blocks.
+// The tutorial has <details> for each language, and tutorial_test.go follows it.
 type block struct {
 	place          string // the file and line of the opening fence
 	language, mark string
@@ -144,7 +145,8 @@ func TestPages_CommandsWork(t *testing.T) {
 					b.check(t)
 				}
 			}
-			if slices.ContainsFunc(blocks, (*block).runs) && !t.Failed() {
+			// TestTutorial_EveryStep follows the tutorial, once for each language.
+			if page != tutorial && slices.ContainsFunc(blocks, (*block).runs) && !t.Failed() {
 				newReader(t, env[1]).follow(blocks)
 			}
 		})
