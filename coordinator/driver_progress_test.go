@@ -197,3 +197,21 @@ func TestDriver_DescribesTheFlowOfTheRunningAttempts(t *testing.T) {
 		t.Errorf("those of another attempt: %v", got)
 	}
 }
+
+func TestDescribeFlow_KeepsTheLagOfTheNewestAttempt(t *testing.T) {
+	l := newSlowJob(t, 8)
+	old := l.subtask(1).FencingToken
+	for _, lag := range []*internalv1.SubtaskLag{{SubtaskId: 1, FencingToken: l.restart(), Records: 40}, {SubtaskId: 1, FencingToken: old, Records: 7}} {
+		l.d.Observe(l.now, &internalv1.ReportStreamsRequest{NodeId: "third", Lags: []*internalv1.SubtaskLag{lag}})
+		if outdated := l.d.OutdatedLags([]*internalv1.SubtaskLag{lag}); (len(outdated) == 1) != (lag.FencingToken == old) {
+			t.Errorf("after %v, the outdated lags are %v", lag, outdated)
+		}
+	}
+	l.Must(coordinator.Fail(1, l.subtask(1).FencingToken, holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, l.Log.Now))
+	l.pass(5 * time.Second)
+	d := l.M.Describe("job")
+	l.d.DescribeFlow(l.now, l.M.View, d)
+	if d.Subtasks[0].GetLag() != 40 || d.Subtasks[1].Lag != nil {
+		t.Errorf("the subtasks are %v, want a lag of 40 and an unknown lag", d.Subtasks)
+	}
+}

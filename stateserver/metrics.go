@@ -148,9 +148,9 @@ func (c serverCollector) collectSources(ch chan<- prometheus.Metric) {
 			of := source{view.JobName(x.JobID), x.Operator}
 			records[of] += x.Records
 			failed[of] += x.Failed
-			if x.Lag != nil {
-				lags[of] += *x.Lag
-			}
+		}
+		for _, x := range c.s.sessions.Lags(c.s.node.ID(), view.Subtask) {
+			lags[source{view.JobName(x.JobID), x.Operator}] += x.Records
 		}
 	})
 	for of, n := range records {

@@ -99,6 +99,9 @@ func (s *Server) reportOnce(ctx context.Context) {
 		if view.NodeOf(s.node.ID()).GetIncarnation() == s.incarnation {
 			r.Incarnation = s.incarnation
 		}
+		for _, l := range s.sessions.Lags(s.node.ID(), view.Subtask) {
+			r.Lags = append(r.Lags, &internalv1.SubtaskLag{SubtaskId: l.Subtask, FencingToken: l.Token, Records: l.Records})
+		}
 	})
 	leader := s.node.LeaderID()
 	if leader == "" || leader == s.node.ID() {

@@ -150,7 +150,7 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	}
 }
 
-// DescribeFlow adds the hosts' reports to a job's description: the job's processes, and the throughput, restores and uploads of the
+// DescribeFlow adds the hosts' reports to a job's description: the job's processes, and the throughput, lag, restores and uploads of the
 // job's subtasks. DescribeFlow also updates the job's totals. A description without subtasks gets only the totals.
 func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfastv1.JobDescription) {
 	if len(to.GetSubtasks()) > 0 {
@@ -173,7 +173,7 @@ func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfas
 			to.Subtasks[i].Flow.Totals = nil
 		}
 		if i < len(to.Subtasks) {
-			to.Subtasks[i].Transfer = d.describeTransfer(now, st)
+			to.Subtasks[i].Transfer, to.Subtasks[i].Lag = d.describeTransfer(now, st), d.lags.of(st)
 		}
 		i++
 	})

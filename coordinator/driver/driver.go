@@ -64,6 +64,7 @@ type Driver struct {
 	spread   spread
 
 	processes knownProcesses
+	lags      lags
 }
 
 // `some` records which rare kinds of entries occur in any report, so that a step need not search for those kinds once for every
@@ -115,7 +116,7 @@ func New(cfg Config, now time.Time) *Driver {
 	// State that only an agent holds must be declared lost before the agent is removed.
 	cfg.AgentTimeout = max(cfg.AgentTimeout, cfg.SessionTimeout)
 	return &Driver{
-		cfg: cfg, since: now, reports: map[string]report{}, missing: map[string]time.Time{},
+		cfg: cfg, since: now, reports: map[string]report{}, missing: map[string]time.Time{}, lags: lags{},
 		jobs: map[string]*jobTimers{}, there: map[string]*presence{}, agents: agentWatch{beside: map[string]beside{}, back: map[string]time.Time{}}, spread: spread{asked: map[string]asked{}, looked: map[string]time.Time{}, excess: map[string]int{}},
 	}
 }
@@ -139,6 +140,7 @@ func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
 	}
 	keepFlows(d.reports[r.NodeId], r.Streams)
 	d.processes.note(r.Streams)
+	d.lags.note(r.Lags)
 	_, heard := d.reports[r.NodeId]
 	d.reports[r.NodeId] = report{
 		inHand: inHand,
@@ -165,6 +167,7 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 	live, look := 0, !now.Before(d.lookAt)
 	if look {
 		d.lookAt = now.Add(lookEvery)
+		d.lags.forgetRemoved(view)
 	}
 	for _, j := range view.JobRecords() {
 		if !coordinator.Assignable(j.Status) || j.Candidate {

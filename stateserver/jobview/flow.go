@@ -20,7 +20,7 @@ type Flow struct {
 	MostBackpressuredMs        uint32
 	QueuePercent               *uint32 // fill level of the fullest input queue
 	Late                       uint64  // number of late records since the attempts started
-	Lag                        *int64  // number of unread records at the last checkpoint
+	Lag                        *int64  // number of records that the sources have yet to process
 	Time
 }
 
@@ -47,6 +47,17 @@ func Lag(p *holdfastv1.Position) *int64 {
 	return new(max(p.GetHighWatermark()-p.GetNextOffset(), 0))
 }
 
+// lagOf returns the lag that a subtask has reported, or else its lag at the last checkpoint.
+func lagOf(s *holdfastv1.SubtaskDescription) (lag *int64) {
+	if s != nil && s.Lag != nil {
+		return s.Lag
+	}
+	for _, p := range s.GetPositions() {
+		lag = plus(lag, Lag(p))
+	}
+	return lag
+}
+
 // Percent converts milliseconds per second to a rounded percentage.
 func Percent(ms uint32) int { return int(min(ms, 1000)+5) / 10 }
 
@@ -56,9 +67,7 @@ func (f Flow) IsBusy() bool { return f.busyMs() >= BusyMs }
 func (f Flow) busyMs() uint32 { return f.Busiest.GetFlow().GetBusyMsPerSecond() }
 
 func (f *Flow) add(s *holdfastv1.SubtaskDescription) {
-	for _, p := range s.GetPositions() {
-		f.Lag = plus(f.Lag, Lag(p))
-	}
+	f.Lag = plus(f.Lag, lagOf(s))
 	x := s.GetFlow()
 	if x == nil {
 		return

@@ -66,6 +66,7 @@ func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *intern
 			answer.Moves = append(l.driver.Returns(l.now(), view, r.NodeId), l.driver.Moves(l.now(), view, r.NodeId)...)
 			answer.Slowest = l.align(r)
 			answer.Agents = l.driver.Agents(r.NodeId)
+			answer.OutdatedLags = l.driver.OutdatedLags(r.Lags)
 		}
 	})
 	signal(l.wakeup)

@@ -50,7 +50,7 @@ func (x *session) measure(p *holdfastv1.SourceProgress) {
 	if !h.last.at.IsZero() {
 		h.fresh, h.hottest = x.hold.edges.with(h.last.rates(t)), 0
 		x.hold.time.describe(h.fresh)
-		h.fresh.Activity, h.fresh.LagMs = failure.Cut(p.Activity, maxActivityBytes), p.LagMs
+		h.fresh.Activity, h.fresh.LagMs, h.fresh.Records = failure.Cut(p.Activity, maxActivityBytes), p.LagMs, p.Records
 		h.fresh.Totals, h.fresh.Functions = x.totals(slices.Concat(p.Totals, x.metricsNotice())), x.hold.probed.functions
 		if hot := h.fresh.HotKeys; len(hot) > 0 {
 			h.hottest = hot[0].Percent

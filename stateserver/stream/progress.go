@@ -24,7 +24,6 @@ type sourceProgress struct {
 	records        uint64
 	failed         uint64
 	late           uint64
-	lag            *uint64
 }
 
 // onProgress handles the client's progress report. The caller holds mu.
@@ -38,7 +37,10 @@ func (x *session) onProgress(p *holdfastv1.SourceProgress) {
 			records: max(p.Records, s.records) - s.records, failed: max(p.FailedRecords, s.failed) - s.failed,
 		})
 	}
-	s.heard, s.records, s.failed, s.late, s.lag = true, p.Records, p.FailedRecords, p.LateRecords, p.Lag
+	s.heard, s.records, s.failed, s.late = true, p.Records, p.FailedRecords, p.LateRecords
+	if p.Lag != nil {
+		x.keepLag(*p.Lag)
+	}
 	x.measure(p)
 }
 
@@ -80,8 +82,6 @@ type Source struct {
 	Records uint64
 	// Failed counts the records that failed and were skipped or sent to a dead-letter topic.
 	Failed uint64
-	// Lag is the sum of the known lags, or nil if none is known.
-	Lag *uint64
 }
 
 // Sources lists the sources for which clients on this host have reported progress.
@@ -99,13 +99,6 @@ func (h *Sessions) Sources() []Source {
 		}
 		if found[of] == nil {
 			found[of] = &Source{JobID: of.job, Operator: of.operator}
-		}
-		if x := found[of]; p.lag != nil {
-			lag := *p.lag
-			if x.Lag != nil {
-				lag += *x.Lag
-			}
-			x.Lag = &lag
 		}
 	}
 	h.mu.Lock()

@@ -1,10 +1,13 @@
 package stream
 
 import (
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -21,7 +24,7 @@ func (x *session) at(attempt, records uint64, lag *uint64) {
 	x.onProgress(&holdfastv1.SourceProgress{Attempt: attempt, Records: records, Lag: lag})
 }
 
-// The records of all subtasks here are counted once, whatever a stream begins with, and the lag is what is known of it.
+// The records of all subtasks here are counted once, whatever a stream begins with.
 func TestSources_AddUpSubtasks(t *testing.T) {
 	h := NewSessions()
 	first, resumed, other := h.reads("a", "job", false), h.reads("b", "job", true), h.reads("c", "other", false)
@@ -41,11 +44,11 @@ func TestSources_AddUpSubtasks(t *testing.T) {
 	for _, s := range h.Sources() {
 		got[s.JobID] = s
 	}
-	if s := got["job"]; s.Records != 16 || s.Lag == nil || *s.Lag != 6 || s.Operator != "source" || s.Failed != 2 {
-		t.Errorf("%+v, want 16 records, 2 of which failed, and a lag of 6", s)
+	if s := got["job"]; s.Records != 16 || s.Operator != "source" || s.Failed != 2 {
+		t.Errorf("%+v, want 16 records, 2 of which failed", s)
 	}
-	if s := got["other"]; s.Records != 7 || s.Lag != nil {
-		t.Errorf("%+v, want 7 records and no lag", s)
+	if s := got["other"]; s.Records != 7 {
+		t.Errorf("%+v, want 7 records", s)
 	}
 	delete(h.byID, "c")
 	if got := h.Sources(); len(got) != 1 || len(h.records) != 1 {
@@ -75,5 +78,41 @@ func TestSessions_ReportTheRecordInHand(t *testing.T) {
 	x.onInHand(nil, 5)
 	if x.inHand() != nil {
 		t.Error("a record is in hand that was let go")
+	}
+}
+
+// A lag outlasts its attempt and its stream, until the subtask runs on another node or has ended.
+func TestLags_OutlastTheAttempt(t *testing.T) {
+	const running = holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
+	for name, c := range map[string]struct {
+		subtask coordinator.SubtaskView
+		want    []uint64
+	}{
+		"running":            {coordinator.SubtaskView{NodeID: "n", Attempt: 5, Status: running}, []uint64{2}},
+		"failed":             {coordinator.SubtaskView{Attempt: 6}, []uint64{40}},
+		"starting again":     {coordinator.SubtaskView{NodeID: "n", Attempt: 6, Status: running}, []uint64{40}},
+		"on another node":    {coordinator.SubtaskView{NodeID: "m", Attempt: 5, Status: running}, nil},
+		"finished":           {coordinator.SubtaskView{Attempt: 5, Status: holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED}, nil},
+		"of a cancelled job": {coordinator.SubtaskView{Attempt: 5, JobStatus: holdfastv1.JobStatus_JOB_STATUS_CANCELED}, nil},
+	} {
+		h := NewSessions()
+		x := h.reads("a", "job", false)
+		x.hold.checkpoints = true
+		x.at(5, 0, proto.Uint64(900))
+		x.hold.barriers.completed++
+		x.at(5, 860, proto.Uint64(40))
+		x.at(5, 898, proto.Uint64(2))
+		h.remove(x)
+		var got []uint64
+		for _, l := range h.Lags("n", func(uint64) (coordinator.SubtaskView, bool) { return c.subtask, true }) {
+			got = append(got, l.Records)
+		}
+		if !slices.Equal(got, c.want) || len(h.lags) != len(c.want) {
+			t.Errorf("%s: the lags are %v, and %d are kept; want %v", name, got, len(h.lags), c.want)
+		}
+		h.Told(&internalv1.ReportStreamsResponse{OutdatedLags: []*internalv1.SubtaskLag{{SubtaskId: 1}}})
+		if len(h.lags) > 0 {
+			t.Errorf("%s: an outdated lag is kept", name)
+		}
 	}
 }

@@ -30,6 +30,7 @@ type Sessions struct {
 	stopped  map[string]time.Time       // by session id: when the client closed the stream
 	claims   map[claim]*session         // the session that discovers the splits of each source
 	records  map[sourceKey]recordCounts // records processed on this host, for sources with a stream here
+	lags     map[uint64]keptLag         // by subtask
 	inHand   map[string]ended           // by session id: the current records of streams that ended
 	lately   map[string]time.Time       // by instance id: when the instance last had a stream here
 	draining atomic.Int32
@@ -48,7 +49,7 @@ func NewSessions() *Sessions {
 	return &Sessions{
 		Changed: make(chan struct{}, 1), byID: map[string]*session{},
 		exited: map[string]time.Time{}, stopped: map[string]time.Time{}, claims: map[claim]*session{}, records: map[sourceKey]recordCounts{},
-		inHand: map[string]ended{},
+		inHand: map[string]ended{}, lags: map[uint64]keptLag{},
 	}
 }
 
@@ -277,13 +278,15 @@ func (h *Sessions) Lately() (instances []string) {
 	return slices.Collect(maps.Keys(h.lately))
 }
 
-// Told applies the leader's instructions: it asks streams to go to other nodes, and notes which streams belong to agents.
+// Told applies the leader's instructions: it asks streams to go to other nodes, notes which streams belong to agents, and
+// forgets outdated lags.
 func (h *Sessions) Told(answer *internalv1.ReportStreamsResponse) {
 	find := func(id string) *session {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		return h.byID[id]
 	}
+	h.forgetLags(answer.GetOutdatedLags())
 	for _, a := range answer.GetAgents() {
 		if s := find(a.SessionId); s != nil {
 			s.mu.Lock()

@@ -288,6 +288,8 @@ class Attempt:
 
     def _process(self, batch: Batch) -> None:
         records, self.poller.processing, first, reported = batch.records, True, 0, False
+        if records and not self._processed and not self.assign.inputs:
+            self.slot.send_reports(self.link.stream)  # with the lag: in a crash loop, no attempt lives until the next heartbeat
         while first < len(records):
             size = self._pace.records(self.task.least) or len(records)
             if size > PIECE and self.task.runs_pieces():

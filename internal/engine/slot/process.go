@@ -29,6 +29,9 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 		}
 		a.at, a.origins = inputPlace{seq: p.input}, p.origins
 	}
+	if len(a.edges) == 0 && a.processed == 0 && p.Batch.Len() > 0 {
+		a.slot.session.beat(a.link.gen) // reports the lag: in a crash loop, no attempt lives until the next heartbeat
+	}
 	a.beginSourceBatch(&p.Batch)
 	if err := a.processBatch(ctx, &p.Batch); err != nil {
 		return err

@@ -958,6 +958,8 @@ type ReportStreamsRequest struct {
 	LatelyInstanceIds []string `protobuf:"bytes,60,rep,name=lately_instance_ids,json=latelyInstanceIds,proto3" json:"lately_instance_ids,omitempty"`
 	// Set while the memory budget of the node is nearly used up.
 	MemoryWarning *MemoryWarning `protobuf:"bytes,70,opt,name=memory_warning,json=memoryWarning,proto3" json:"memory_warning,omitempty"`
+	// The lags of the subtasks that run on this node, or ran here last.
+	Lags          []*SubtaskLag `protobuf:"bytes,80,rep,name=lags,proto3" json:"lags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1062,6 +1064,75 @@ func (x *ReportStreamsRequest) GetMemoryWarning() *MemoryWarning {
 	return nil
 }
 
+func (x *ReportStreamsRequest) GetLags() []*SubtaskLag {
+	if x != nil {
+		return x.Lags
+	}
+	return nil
+}
+
+// The records that a subtask of a source has yet to process.
+type SubtaskLag struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	SubtaskId uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
+	// The token under which the lag was reported.
+	FencingToken  uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
+	Records       uint64 `protobuf:"varint,3,opt,name=records,proto3" json:"records,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubtaskLag) Reset() {
+	*x = SubtaskLag{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubtaskLag) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubtaskLag) ProtoMessage() {}
+
+func (x *SubtaskLag) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubtaskLag.ProtoReflect.Descriptor instead.
+func (*SubtaskLag) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *SubtaskLag) GetSubtaskId() uint64 {
+	if x != nil {
+		return x.SubtaskId
+	}
+	return 0
+}
+
+func (x *SubtaskLag) GetFencingToken() uint64 {
+	if x != nil {
+		return x.FencingToken
+	}
+	return 0
+}
+
+func (x *SubtaskLag) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
 // RecordInHand is the record that a stream's attempt most recently started to process.
 type RecordInHand struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -1076,7 +1147,7 @@ type RecordInHand struct {
 
 func (x *RecordInHand) Reset() {
 	*x = RecordInHand{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +1159,7 @@ func (x *RecordInHand) String() string {
 func (*RecordInHand) ProtoMessage() {}
 
 func (x *RecordInHand) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +1172,7 @@ func (x *RecordInHand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordInHand.ProtoReflect.Descriptor instead.
 func (*RecordInHand) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RecordInHand) GetSessionId() string {
@@ -1175,7 +1246,7 @@ type OperatorStream struct {
 
 func (x *OperatorStream) Reset() {
 	*x = OperatorStream{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1187,7 +1258,7 @@ func (x *OperatorStream) String() string {
 func (*OperatorStream) ProtoMessage() {}
 
 func (x *OperatorStream) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1200,7 +1271,7 @@ func (x *OperatorStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStream.ProtoReflect.Descriptor instead.
 func (*OperatorStream) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *OperatorStream) GetSessionId() string {
@@ -1356,7 +1427,7 @@ type StreamTransfer struct {
 
 func (x *StreamTransfer) Reset() {
 	*x = StreamTransfer{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1368,7 +1439,7 @@ func (x *StreamTransfer) String() string {
 func (*StreamTransfer) ProtoMessage() {}
 
 func (x *StreamTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1381,7 +1452,7 @@ func (x *StreamTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamTransfer.ProtoReflect.Descriptor instead.
 func (*StreamTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StreamTransfer) GetFencingToken() uint64 {
@@ -1417,7 +1488,7 @@ type StreamAlignment struct {
 
 func (x *StreamAlignment) Reset() {
 	*x = StreamAlignment{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1500,7 @@ func (x *StreamAlignment) String() string {
 func (*StreamAlignment) ProtoMessage() {}
 
 func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1513,7 @@ func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAlignment.ProtoReflect.Descriptor instead.
 func (*StreamAlignment) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StreamAlignment) GetGroup() string {
@@ -1472,7 +1543,7 @@ type SlowestSource struct {
 
 func (x *SlowestSource) Reset() {
 	*x = SlowestSource{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1555,7 @@ func (x *SlowestSource) String() string {
 func (*SlowestSource) ProtoMessage() {}
 
 func (x *SlowestSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +1568,7 @@ func (x *SlowestSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlowestSource.ProtoReflect.Descriptor instead.
 func (*SlowestSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SlowestSource) GetSessionId() string {
@@ -1526,7 +1597,7 @@ type StreamFlow struct {
 
 func (x *StreamFlow) Reset() {
 	*x = StreamFlow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1538,7 +1609,7 @@ func (x *StreamFlow) String() string {
 func (*StreamFlow) ProtoMessage() {}
 
 func (x *StreamFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1551,7 +1622,7 @@ func (x *StreamFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamFlow.ProtoReflect.Descriptor instead.
 func (*StreamFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StreamFlow) GetSubtaskId() uint64 {
@@ -1585,14 +1656,16 @@ type ReportStreamsResponse struct {
 	// The slowest source for each of the node's streams that is in an alignment group.
 	Slowest []*SlowestSource `protobuf:"bytes,40,rep,name=slowest,proto3" json:"slowest,omitempty"`
 	// Streams of the node that belong to agents. The node repeats them in its reports, for the next leader.
-	Agents        []*StreamAgent `protobuf:"bytes,60,rep,name=agents,proto3" json:"agents,omitempty"`
+	Agents []*StreamAgent `protobuf:"bytes,60,rep,name=agents,proto3" json:"agents,omitempty"`
+	// The lags of the report that another node has replaced with newer ones. The node forgets them.
+	OutdatedLags  []*SubtaskLag `protobuf:"bytes,80,rep,name=outdated_lags,json=outdatedLags,proto3" json:"outdated_lags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportStreamsResponse) Reset() {
 	*x = ReportStreamsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +1677,7 @@ func (x *ReportStreamsResponse) String() string {
 func (*ReportStreamsResponse) ProtoMessage() {}
 
 func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +1690,7 @@ func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportStreamsResponse.ProtoReflect.Descriptor instead.
 func (*ReportStreamsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReportStreamsResponse) GetAppliedIndex() uint64 {
@@ -1648,6 +1721,13 @@ func (x *ReportStreamsResponse) GetAgents() []*StreamAgent {
 	return nil
 }
 
+func (x *ReportStreamsResponse) GetOutdatedLags() []*SubtaskLag {
+	if x != nil {
+		return x.OutdatedLags
+	}
+	return nil
+}
+
 type StreamAgent struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	SessionId string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
@@ -1659,7 +1739,7 @@ type StreamAgent struct {
 
 func (x *StreamAgent) Reset() {
 	*x = StreamAgent{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1671,7 +1751,7 @@ func (x *StreamAgent) String() string {
 func (*StreamAgent) ProtoMessage() {}
 
 func (x *StreamAgent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1684,7 +1764,7 @@ func (x *StreamAgent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAgent.ProtoReflect.Descriptor instead.
 func (*StreamAgent) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StreamAgent) GetSessionId() string {
@@ -1712,7 +1792,7 @@ type StreamMove struct {
 
 func (x *StreamMove) Reset() {
 	*x = StreamMove{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1724,7 +1804,7 @@ func (x *StreamMove) String() string {
 func (*StreamMove) ProtoMessage() {}
 
 func (x *StreamMove) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1737,7 +1817,7 @@ func (x *StreamMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamMove.ProtoReflect.Descriptor instead.
 func (*StreamMove) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StreamMove) GetSessionId() string {
@@ -1763,7 +1843,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1775,7 +1855,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1788,7 +1868,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1808,7 +1888,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1900,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1913,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StateHashResponse) GetHash() string {
@@ -1860,7 +1940,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1952,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +1965,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReadIndexRequest) GetNodeId() string {
@@ -1906,7 +1986,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1918,7 +1998,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1931,7 +2011,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -1973,7 +2053,7 @@ type ReadStateRequest struct {
 
 func (x *ReadStateRequest) Reset() {
 	*x = ReadStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1985,7 +2065,7 @@ func (x *ReadStateRequest) String() string {
 func (*ReadStateRequest) ProtoMessage() {}
 
 func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1998,7 +2078,7 @@ func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateRequest.ProtoReflect.Descriptor instead.
 func (*ReadStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReadStateRequest) GetSubtaskId() uint64 {
@@ -2084,7 +2164,7 @@ type StatePage struct {
 
 func (x *StatePage) Reset() {
 	*x = StatePage{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2176,7 @@ func (x *StatePage) String() string {
 func (*StatePage) ProtoMessage() {}
 
 func (x *StatePage) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2189,7 @@ func (x *StatePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePage.ProtoReflect.Descriptor instead.
 func (*StatePage) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StatePage) GetKeyGroup() uint32 {
@@ -2156,7 +2236,7 @@ type ReadStateResponse struct {
 
 func (x *ReadStateResponse) Reset() {
 	*x = ReadStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2168,7 +2248,7 @@ func (x *ReadStateResponse) String() string {
 func (*ReadStateResponse) ProtoMessage() {}
 
 func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2181,7 +2261,7 @@ func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateResponse.ProtoReflect.Descriptor instead.
 func (*ReadStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ReadStateResponse) GetRows() []*StateRow {
@@ -2231,7 +2311,7 @@ type StateRow struct {
 
 func (x *StateRow) Reset() {
 	*x = StateRow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2323,7 @@ func (x *StateRow) String() string {
 func (*StateRow) ProtoMessage() {}
 
 func (x *StateRow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2336,7 @@ func (x *StateRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRow.ProtoReflect.Descriptor instead.
 func (*StateRow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StateRow) GetKeyGroup() uint32 {
@@ -2298,7 +2378,7 @@ type CheckDirectoryRequest struct {
 
 func (x *CheckDirectoryRequest) Reset() {
 	*x = CheckDirectoryRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2390,7 @@ func (x *CheckDirectoryRequest) String() string {
 func (*CheckDirectoryRequest) ProtoMessage() {}
 
 func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2323,7 +2403,7 @@ func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryRequest.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CheckDirectoryRequest) GetUrl() string {
@@ -2354,7 +2434,7 @@ type CheckDirectoryResponse struct {
 
 func (x *CheckDirectoryResponse) Reset() {
 	*x = CheckDirectoryResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2446,7 @@ func (x *CheckDirectoryResponse) String() string {
 func (*CheckDirectoryResponse) ProtoMessage() {}
 
 func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2459,7 @@ func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryResponse.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CheckDirectoryResponse) GetProblem() string {
@@ -2414,7 +2494,7 @@ type FindOffsetsRequest struct {
 
 func (x *FindOffsetsRequest) Reset() {
 	*x = FindOffsetsRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2506,7 @@ func (x *FindOffsetsRequest) String() string {
 func (*FindOffsetsRequest) ProtoMessage() {}
 
 func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2519,7 @@ func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsRequest.ProtoReflect.Descriptor instead.
 func (*FindOffsetsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FindOffsetsRequest) GetJobId() string {
@@ -2475,7 +2555,7 @@ type FindOffsetsResponse struct {
 
 func (x *FindOffsetsResponse) Reset() {
 	*x = FindOffsetsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2567,7 @@ func (x *FindOffsetsResponse) String() string {
 func (*FindOffsetsResponse) ProtoMessage() {}
 
 func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2580,7 @@ func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsResponse.ProtoReflect.Descriptor instead.
 func (*FindOffsetsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FindOffsetsResponse) GetAbsent() bool {
@@ -2534,7 +2614,7 @@ type InspectRequest struct {
 
 func (x *InspectRequest) Reset() {
 	*x = InspectRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2546,7 +2626,7 @@ func (x *InspectRequest) String() string {
 func (*InspectRequest) ProtoMessage() {}
 
 func (x *InspectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2559,7 +2639,7 @@ func (x *InspectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectRequest.ProtoReflect.Descriptor instead.
 func (*InspectRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *InspectRequest) GetJobId() string {
@@ -2648,7 +2728,7 @@ type InspectResponse struct {
 
 func (x *InspectResponse) Reset() {
 	*x = InspectResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2660,7 +2740,7 @@ func (x *InspectResponse) String() string {
 func (*InspectResponse) ProtoMessage() {}
 
 func (x *InspectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2673,7 +2753,7 @@ func (x *InspectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse.ProtoReflect.Descriptor instead.
 func (*InspectResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *InspectResponse) GetMetrics() []*v1.JobMetric {
@@ -2730,7 +2810,7 @@ type MemoryWarning struct {
 
 func (x *MemoryWarning) Reset() {
 	*x = MemoryWarning{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2742,7 +2822,7 @@ func (x *MemoryWarning) String() string {
 func (*MemoryWarning) ProtoMessage() {}
 
 func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2755,7 +2835,7 @@ func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryWarning.ProtoReflect.Descriptor instead.
 func (*MemoryWarning) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MemoryWarning) GetJobId() string {
@@ -2792,7 +2872,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2804,7 +2884,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2817,7 +2897,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ReadFileRequest) GetSha256() []byte {
@@ -2851,7 +2931,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2863,7 +2943,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2876,7 +2956,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -2902,7 +2982,7 @@ type WriteKeyedStateRequest struct {
 
 func (x *WriteKeyedStateRequest) Reset() {
 	*x = WriteKeyedStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2914,7 +2994,7 @@ func (x *WriteKeyedStateRequest) String() string {
 func (*WriteKeyedStateRequest) ProtoMessage() {}
 
 func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2927,7 +3007,7 @@ func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateRequest.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *WriteKeyedStateRequest) GetJobId() string {
@@ -2976,7 +3056,7 @@ type WriteKeyedStateResponse struct {
 
 func (x *WriteKeyedStateResponse) Reset() {
 	*x = WriteKeyedStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3068,7 @@ func (x *WriteKeyedStateResponse) String() string {
 func (*WriteKeyedStateResponse) ProtoMessage() {}
 
 func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3081,7 @@ func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateResponse.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *WriteKeyedStateResponse) GetSnapshots() map[string]*v1.StateSnapshot {
@@ -3073,7 +3153,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12;\n" +
 	"\x06result\x18\x03 \x01(\v2#.holdfast.internal.v1.CommandResultR\x06result\x12(\n" +
-	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\"\xf3\x03\n" +
+	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\"\xa9\x04\n" +
 	"\x14ReportStreamsRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12>\n" +
 	"\astreams\x18\x02 \x03(\v2$.holdfast.internal.v1.OperatorStreamR\astreams\x12,\n" +
@@ -3084,7 +3164,14 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\bdraining\x18\a \x01(\bR\bdraining\x12;\n" +
 	"\ain_hand\x18\b \x03(\v2\".holdfast.internal.v1.RecordInHandR\x06inHand\x12.\n" +
 	"\x13lately_instance_ids\x18< \x03(\tR\x11latelyInstanceIds\x12J\n" +
-	"\x0ememory_warning\x18F \x01(\v2#.holdfast.internal.v1.MemoryWarningR\rmemoryWarning\"\x9d\x01\n" +
+	"\x0ememory_warning\x18F \x01(\v2#.holdfast.internal.v1.MemoryWarningR\rmemoryWarning\x124\n" +
+	"\x04lags\x18P \x03(\v2 .holdfast.internal.v1.SubtaskLagR\x04lags\"j\n" +
+	"\n" +
+	"SubtaskLag\x12\x1d\n" +
+	"\n" +
+	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
+	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x12\x18\n" +
+	"\arecords\x18\x03 \x01(\x04R\arecords\"\x9d\x01\n" +
 	"\fRecordInHand\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12#\n" +
@@ -3138,12 +3225,13 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x12,\n" +
-	"\x04flow\x18\x03 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xee\x01\n" +
+	"\x04flow\x18\x03 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xb5\x02\n" +
 	"\x15ReportStreamsResponse\x12#\n" +
 	"\rapplied_index\x18\x01 \x01(\x04R\fappliedIndex\x126\n" +
 	"\x05moves\x18\x02 \x03(\v2 .holdfast.internal.v1.StreamMoveR\x05moves\x12=\n" +
 	"\aslowest\x18( \x03(\v2#.holdfast.internal.v1.SlowestSourceR\aslowest\x129\n" +
-	"\x06agents\x18< \x03(\v2!.holdfast.internal.v1.StreamAgentR\x06agents\"B\n" +
+	"\x06agents\x18< \x03(\v2!.holdfast.internal.v1.StreamAgentR\x06agents\x12E\n" +
+	"\routdated_lags\x18P \x03(\v2 .holdfast.internal.v1.SubtaskLagR\foutdatedLags\"B\n" +
 	"\vStreamAgent\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x14\n" +
@@ -3278,7 +3366,7 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*CopyHistoryRequest)(nil),      // 0: holdfast.internal.v1.CopyHistoryRequest
 	(*CopyHistoryResponse)(nil),     // 1: holdfast.internal.v1.CopyHistoryResponse
@@ -3296,120 +3384,123 @@ var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*ProposeRequest)(nil),          // 13: holdfast.internal.v1.ProposeRequest
 	(*ProposeResponse)(nil),         // 14: holdfast.internal.v1.ProposeResponse
 	(*ReportStreamsRequest)(nil),    // 15: holdfast.internal.v1.ReportStreamsRequest
-	(*RecordInHand)(nil),            // 16: holdfast.internal.v1.RecordInHand
-	(*OperatorStream)(nil),          // 17: holdfast.internal.v1.OperatorStream
-	(*StreamTransfer)(nil),          // 18: holdfast.internal.v1.StreamTransfer
-	(*StreamAlignment)(nil),         // 19: holdfast.internal.v1.StreamAlignment
-	(*SlowestSource)(nil),           // 20: holdfast.internal.v1.SlowestSource
-	(*StreamFlow)(nil),              // 21: holdfast.internal.v1.StreamFlow
-	(*ReportStreamsResponse)(nil),   // 22: holdfast.internal.v1.ReportStreamsResponse
-	(*StreamAgent)(nil),             // 23: holdfast.internal.v1.StreamAgent
-	(*StreamMove)(nil),              // 24: holdfast.internal.v1.StreamMove
-	(*StateHashRequest)(nil),        // 25: holdfast.internal.v1.StateHashRequest
-	(*StateHashResponse)(nil),       // 26: holdfast.internal.v1.StateHashResponse
-	(*ReadIndexRequest)(nil),        // 27: holdfast.internal.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),       // 28: holdfast.internal.v1.ReadIndexResponse
-	(*ReadStateRequest)(nil),        // 29: holdfast.internal.v1.ReadStateRequest
-	(*StatePage)(nil),               // 30: holdfast.internal.v1.StatePage
-	(*ReadStateResponse)(nil),       // 31: holdfast.internal.v1.ReadStateResponse
-	(*StateRow)(nil),                // 32: holdfast.internal.v1.StateRow
-	(*CheckDirectoryRequest)(nil),   // 33: holdfast.internal.v1.CheckDirectoryRequest
-	(*CheckDirectoryResponse)(nil),  // 34: holdfast.internal.v1.CheckDirectoryResponse
-	(*FindOffsetsRequest)(nil),      // 35: holdfast.internal.v1.FindOffsetsRequest
-	(*FindOffsetsResponse)(nil),     // 36: holdfast.internal.v1.FindOffsetsResponse
-	(*InspectRequest)(nil),          // 37: holdfast.internal.v1.InspectRequest
-	(*InspectResponse)(nil),         // 38: holdfast.internal.v1.InspectResponse
-	(*MemoryWarning)(nil),           // 39: holdfast.internal.v1.MemoryWarning
-	(*ReadFileRequest)(nil),         // 40: holdfast.internal.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),        // 41: holdfast.internal.v1.ReadFileResponse
-	(*WriteKeyedStateRequest)(nil),  // 42: holdfast.internal.v1.WriteKeyedStateRequest
-	(*WriteKeyedStateResponse)(nil), // 43: holdfast.internal.v1.WriteKeyedStateResponse
-	nil,                             // 44: holdfast.internal.v1.HistoryFrame.JobsEntry
-	nil,                             // 45: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	(*v1.OutputBatch)(nil),          // 46: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),           // 47: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),                // 48: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),          // 49: holdfast.v1.RecordPlace
-	(*v1.Process)(nil),              // 50: holdfast.v1.Process
-	(*v1.StateTransfer)(nil),        // 51: holdfast.v1.StateTransfer
-	(*v1.SubtaskFlow)(nil),          // 52: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),           // 53: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),          // 54: holdfast.v1.SplitsFound
-	(*v1.Peek)(nil),                 // 55: holdfast.v1.Peek
-	(*v1.JobMetric)(nil),            // 56: holdfast.v1.JobMetric
-	(*v1.LogLine)(nil),              // 57: holdfast.v1.LogLine
-	(*v1.RecordSample)(nil),         // 58: holdfast.v1.RecordSample
-	(*v1.JobSample)(nil),            // 59: holdfast.v1.JobSample
-	(*v1.StateSnapshot)(nil),        // 60: holdfast.v1.StateSnapshot
+	(*SubtaskLag)(nil),              // 16: holdfast.internal.v1.SubtaskLag
+	(*RecordInHand)(nil),            // 17: holdfast.internal.v1.RecordInHand
+	(*OperatorStream)(nil),          // 18: holdfast.internal.v1.OperatorStream
+	(*StreamTransfer)(nil),          // 19: holdfast.internal.v1.StreamTransfer
+	(*StreamAlignment)(nil),         // 20: holdfast.internal.v1.StreamAlignment
+	(*SlowestSource)(nil),           // 21: holdfast.internal.v1.SlowestSource
+	(*StreamFlow)(nil),              // 22: holdfast.internal.v1.StreamFlow
+	(*ReportStreamsResponse)(nil),   // 23: holdfast.internal.v1.ReportStreamsResponse
+	(*StreamAgent)(nil),             // 24: holdfast.internal.v1.StreamAgent
+	(*StreamMove)(nil),              // 25: holdfast.internal.v1.StreamMove
+	(*StateHashRequest)(nil),        // 26: holdfast.internal.v1.StateHashRequest
+	(*StateHashResponse)(nil),       // 27: holdfast.internal.v1.StateHashResponse
+	(*ReadIndexRequest)(nil),        // 28: holdfast.internal.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),       // 29: holdfast.internal.v1.ReadIndexResponse
+	(*ReadStateRequest)(nil),        // 30: holdfast.internal.v1.ReadStateRequest
+	(*StatePage)(nil),               // 31: holdfast.internal.v1.StatePage
+	(*ReadStateResponse)(nil),       // 32: holdfast.internal.v1.ReadStateResponse
+	(*StateRow)(nil),                // 33: holdfast.internal.v1.StateRow
+	(*CheckDirectoryRequest)(nil),   // 34: holdfast.internal.v1.CheckDirectoryRequest
+	(*CheckDirectoryResponse)(nil),  // 35: holdfast.internal.v1.CheckDirectoryResponse
+	(*FindOffsetsRequest)(nil),      // 36: holdfast.internal.v1.FindOffsetsRequest
+	(*FindOffsetsResponse)(nil),     // 37: holdfast.internal.v1.FindOffsetsResponse
+	(*InspectRequest)(nil),          // 38: holdfast.internal.v1.InspectRequest
+	(*InspectResponse)(nil),         // 39: holdfast.internal.v1.InspectResponse
+	(*MemoryWarning)(nil),           // 40: holdfast.internal.v1.MemoryWarning
+	(*ReadFileRequest)(nil),         // 41: holdfast.internal.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),        // 42: holdfast.internal.v1.ReadFileResponse
+	(*WriteKeyedStateRequest)(nil),  // 43: holdfast.internal.v1.WriteKeyedStateRequest
+	(*WriteKeyedStateResponse)(nil), // 44: holdfast.internal.v1.WriteKeyedStateResponse
+	nil,                             // 45: holdfast.internal.v1.HistoryFrame.JobsEntry
+	nil,                             // 46: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	(*v1.OutputBatch)(nil),          // 47: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),           // 48: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),                // 49: holdfast.v1.Error
+	(*v1.RecordPlace)(nil),          // 50: holdfast.v1.RecordPlace
+	(*v1.Process)(nil),              // 51: holdfast.v1.Process
+	(*v1.StateTransfer)(nil),        // 52: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),          // 53: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),           // 54: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),          // 55: holdfast.v1.SplitsFound
+	(*v1.Peek)(nil),                 // 56: holdfast.v1.Peek
+	(*v1.JobMetric)(nil),            // 57: holdfast.v1.JobMetric
+	(*v1.LogLine)(nil),              // 58: holdfast.v1.LogLine
+	(*v1.RecordSample)(nil),         // 59: holdfast.v1.RecordSample
+	(*v1.JobSample)(nil),            // 60: holdfast.v1.JobSample
+	(*v1.StateSnapshot)(nil),        // 61: holdfast.v1.StateSnapshot
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	2,  // 0: holdfast.internal.v1.CopyHistoryResponse.frames:type_name -> holdfast.internal.v1.HistoryFrame
-	44, // 1: holdfast.internal.v1.HistoryFrame.jobs:type_name -> holdfast.internal.v1.HistoryFrame.JobsEntry
+	45, // 1: holdfast.internal.v1.HistoryFrame.jobs:type_name -> holdfast.internal.v1.HistoryFrame.JobsEntry
 	3,  // 2: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
 	11, // 3: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
 	10, // 4: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	46, // 5: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	47, // 6: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	48, // 7: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
-	17, // 8: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
-	16, // 9: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
-	39, // 10: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
-	49, // 11: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
-	21, // 12: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
-	19, // 13: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
-	18, // 14: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
-	50, // 15: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
-	51, // 16: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
-	52, // 17: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
-	24, // 18: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
-	20, // 19: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
-	23, // 20: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
-	30, // 21: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
-	32, // 22: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	53, // 23: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	54, // 24: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	55, // 25: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
-	56, // 26: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
-	57, // 27: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
-	58, // 28: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
-	45, // 29: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	59, // 30: holdfast.internal.v1.HistoryFrame.JobsEntry.value:type_name -> holdfast.v1.JobSample
-	60, // 31: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
-	13, // 32: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	15, // 33: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	25, // 34: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	27, // 35: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	29, // 36: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	40, // 37: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
-	42, // 38: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
-	33, // 39: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	35, // 40: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	37, // 41: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
-	9,  // 42: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	3,  // 43: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	5,  // 44: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	7,  // 45: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	0,  // 46: holdfast.internal.v1.PeerService.CopyHistory:input_type -> holdfast.internal.v1.CopyHistoryRequest
-	14, // 47: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	22, // 48: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	26, // 49: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	28, // 50: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	31, // 51: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	41, // 52: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
-	43, // 53: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
-	34, // 54: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	36, // 55: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	38, // 56: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
-	12, // 57: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	4,  // 58: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	6,  // 59: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	8,  // 60: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	1,  // 61: holdfast.internal.v1.PeerService.CopyHistory:output_type -> holdfast.internal.v1.CopyHistoryResponse
-	47, // [47:62] is the sub-list for method output_type
-	32, // [32:47] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	47, // 5: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	48, // 6: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	49, // 7: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	18, // 8: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
+	17, // 9: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
+	40, // 10: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
+	16, // 11: holdfast.internal.v1.ReportStreamsRequest.lags:type_name -> holdfast.internal.v1.SubtaskLag
+	50, // 12: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	22, // 13: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
+	20, // 14: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
+	19, // 15: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
+	51, // 16: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
+	52, // 17: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	53, // 18: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	25, // 19: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
+	21, // 20: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
+	24, // 21: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
+	16, // 22: holdfast.internal.v1.ReportStreamsResponse.outdated_lags:type_name -> holdfast.internal.v1.SubtaskLag
+	31, // 23: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
+	33, // 24: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
+	54, // 25: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	55, // 26: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	56, // 27: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
+	57, // 28: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
+	58, // 29: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
+	59, // 30: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
+	46, // 31: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	60, // 32: holdfast.internal.v1.HistoryFrame.JobsEntry.value:type_name -> holdfast.v1.JobSample
+	61, // 33: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
+	13, // 34: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	15, // 35: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	26, // 36: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	28, // 37: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	30, // 38: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	41, // 39: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
+	43, // 40: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
+	34, // 41: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	36, // 42: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	38, // 43: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
+	9,  // 44: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	3,  // 45: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	5,  // 46: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	7,  // 47: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	0,  // 48: holdfast.internal.v1.PeerService.CopyHistory:input_type -> holdfast.internal.v1.CopyHistoryRequest
+	14, // 49: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	23, // 50: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	27, // 51: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	29, // 52: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	32, // 53: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	42, // 54: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
+	44, // 55: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
+	35, // 56: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	37, // 57: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	39, // 58: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
+	12, // 59: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	4,  // 60: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	6,  // 61: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	8,  // 62: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	1,  // 63: holdfast.internal.v1.PeerService.CopyHistory:output_type -> holdfast.internal.v1.CopyHistoryResponse
+	49, // [49:64] is the sub-list for method output_type
+	34, // [34:49] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -3426,12 +3517,12 @@ func file_holdfast_internal_v1_peer_proto_init() {
 		(*ExchangeFrame_Watermark)(nil),
 	}
 	file_holdfast_internal_v1_peer_proto_msgTypes[10].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[17].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[19].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[29].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[18].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[20].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[30].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[31].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[37].OneofWrappers = []any{
+	file_holdfast_internal_v1_peer_proto_msgTypes[32].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[38].OneofWrappers = []any{
 		(*InspectRequest_Metrics)(nil),
 		(*InspectRequest_LogLines)(nil),
 		(*InspectRequest_Peek)(nil),
@@ -3442,7 +3533,7 @@ func file_holdfast_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

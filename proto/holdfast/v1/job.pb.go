@@ -4792,15 +4792,17 @@ type JobSample struct {
 	Dropped uint64 `protobuf:"varint,4,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	// The rate at which the sources read records.
 	RecordsPerSecond *float64 `protobuf:"fixed64,5,opt,name=records_per_second,json=recordsPerSecond,proto3,oneof" json:"records_per_second,omitempty"`
-	// Unread records at the newest checkpoint.
+	// The records that the sources have yet to process.
 	Lag *int64 `protobuf:"varint,6,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
 	// How far the lowest watermark among the job's final operators lags behind the clock.
 	EventTimeLagMs *int64 `protobuf:"varint,7,opt,name=event_time_lag_ms,json=eventTimeLagMs,proto3,oneof" json:"event_time_lag_ms,omitempty"`
 	// The highest busy time and the highest backpressured time among the subtasks.
 	BusyMsPerSecond          *uint32 `protobuf:"varint,8,opt,name=busy_ms_per_second,json=busyMsPerSecond,proto3,oneof" json:"busy_ms_per_second,omitempty"`
 	BackpressuredMsPerSecond *uint32 `protobuf:"varint,9,opt,name=backpressured_ms_per_second,json=backpressuredMsPerSecond,proto3,oneof" json:"backpressured_ms_per_second,omitempty"`
-	unknownFields            protoimpl.UnknownFields
-	sizeCache                protoimpl.SizeCache
+	// The records that the sources have read so far. A restart can set this count back.
+	RecordsRead   *int64 `protobuf:"varint,10,opt,name=records_read,json=recordsRead,proto3,oneof" json:"records_read,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobSample) Reset() {
@@ -4892,6 +4894,13 @@ func (x *JobSample) GetBusyMsPerSecond() uint32 {
 func (x *JobSample) GetBackpressuredMsPerSecond() uint32 {
 	if x != nil && x.BackpressuredMsPerSecond != nil {
 		return *x.BackpressuredMsPerSecond
+	}
+	return 0
+}
+
+func (x *JobSample) GetRecordsRead() int64 {
+	if x != nil && x.RecordsRead != nil {
+		return *x.RecordsRead
 	}
 	return 0
 }
@@ -5928,7 +5937,10 @@ type SubtaskDescription struct {
 	// The subtask's throughput. Absent until the leader has received a report.
 	Flow *SubtaskFlow `protobuf:"bytes,17,opt,name=flow,proto3" json:"flow,omitempty"`
 	// Set while the subtask restores its state or uploads it for a checkpoint, once that has taken a second.
-	Transfer      *StateTransfer `protobuf:"bytes,25,opt,name=transfer,proto3" json:"transfer,omitempty"`
+	Transfer *StateTransfer `protobuf:"bytes,25,opt,name=transfer,proto3" json:"transfer,omitempty"`
+	// The records that a source's subtask has yet to process, as its newest attempt has reported them. Once that attempt
+	// has ended, it is the highest lag since the last checkpoint. If absent, only `positions` can tell the lag.
+	Lag           *int64 `protobuf:"varint,26,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6089,6 +6101,13 @@ func (x *SubtaskDescription) GetTransfer() *StateTransfer {
 	return nil
 }
 
+func (x *SubtaskDescription) GetLag() int64 {
+	if x != nil && x.Lag != nil {
+		return *x.Lag
+	}
+	return 0
+}
+
 // StateTransfer is the progress of a restore, or of the upload for a checkpoint.
 type StateTransfer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6204,7 +6223,9 @@ type SubtaskFlow struct {
 	// What a source does or waits for, such as the first reading of a table. Empty for most sources.
 	Activity string `protobuf:"bytes,90,opt,name=activity,proto3" json:"activity,omitempty"`
 	// The age of the newest moment whose input a source has read completely. Absent if the source does not know.
-	LagMs         *uint64 `protobuf:"varint,91,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
+	LagMs *uint64 `protobuf:"varint,91,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
+	// The records that the attempt has processed since it began.
+	Records       uint64 `protobuf:"varint,92,opt,name=records,proto3" json:"records,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6354,6 +6375,13 @@ func (x *SubtaskFlow) GetActivity() string {
 func (x *SubtaskFlow) GetLagMs() uint64 {
 	if x != nil && x.LagMs != nil {
 		return *x.LagMs
+	}
+	return 0
+}
+
+func (x *SubtaskFlow) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
 	}
 	return 0
 }
@@ -10351,7 +10379,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13ReadHistoryResponse\x120\n" +
 	"\asamples\x18\x01 \x03(\v2\x16.holdfast.v1.JobSampleR\asamples\x12\x17\n" +
 	"\astep_ms\x18\x02 \x01(\rR\x06stepMs\x12-\n" +
-	"\x06events\x18\x03 \x03(\v2\x15.holdfast.v1.JobEventR\x06events\"\xe6\x03\n" +
+	"\x06events\x18\x03 \x03(\v2\x15.holdfast.v1.JobEventR\x06events\"\x9f\x04\n" +
 	"\tJobSample\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12.\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x16.holdfast.v1.JobStatusR\x06status\x12\x1a\n" +
@@ -10361,12 +10389,15 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x03lag\x18\x06 \x01(\x03H\x01R\x03lag\x88\x01\x01\x12.\n" +
 	"\x11event_time_lag_ms\x18\a \x01(\x03H\x02R\x0eeventTimeLagMs\x88\x01\x01\x120\n" +
 	"\x12busy_ms_per_second\x18\b \x01(\rH\x03R\x0fbusyMsPerSecond\x88\x01\x01\x12B\n" +
-	"\x1bbackpressured_ms_per_second\x18\t \x01(\rH\x04R\x18backpressuredMsPerSecond\x88\x01\x01B\x15\n" +
+	"\x1bbackpressured_ms_per_second\x18\t \x01(\rH\x04R\x18backpressuredMsPerSecond\x88\x01\x01\x12&\n" +
+	"\frecords_read\x18\n" +
+	" \x01(\x03H\x05R\vrecordsRead\x88\x01\x01B\x15\n" +
 	"\x13_records_per_secondB\x06\n" +
 	"\x04_lagB\x14\n" +
 	"\x12_event_time_lag_msB\x15\n" +
 	"\x13_busy_ms_per_secondB\x1e\n" +
-	"\x1c_backpressured_ms_per_second\"\xa2\x01\n" +
+	"\x1c_backpressured_ms_per_secondB\x0f\n" +
+	"\r_records_read\"\xa2\x01\n" +
 	"\bJobEvent\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.holdfast.v1.JobEventKindR\x04kind\x12\x12\n" +
@@ -10463,7 +10494,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x03url\x18\x11 \x01(\tR\x03url\x12#\n" +
 	"\rrejected_rows\x18\x12 \x01(\x04R\frejectedRows\x12%\n" +
 	"\x0edropped_fields\x18\x13 \x01(\x04R\rdroppedFields\x12/\n" +
-	"\x06traits\x18\x14 \x01(\v2\x17.holdfast.v1.SinkTraitsR\x06traits\"\xb1\x05\n" +
+	"\x06traits\x18\x14 \x01(\v2\x17.holdfast.v1.SinkTraitsR\x06traits\"\xd0\x05\n" +
 	"\x12SubtaskDescription\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x122\n" +
@@ -10485,7 +10516,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tnode_name\x18\x0f \x01(\tR\bnodeName\x12\x16\n" +
 	"\x06splits\x18\x10 \x01(\rR\x06splits\x12,\n" +
 	"\x04flow\x18\x11 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\x126\n" +
-	"\btransfer\x18\x19 \x01(\v2\x1a.holdfast.v1.StateTransferR\btransfer\"\xb1\x01\n" +
+	"\btransfer\x18\x19 \x01(\v2\x1a.holdfast.v1.StateTransferR\btransfer\x12\x15\n" +
+	"\x03lag\x18\x1a \x01(\x03H\x00R\x03lag\x88\x01\x01B\x06\n" +
+	"\x04_lag\"\xb1\x01\n" +
 	"\rStateTransfer\x120\n" +
 	"\x14upload_checkpoint_id\x18\x01 \x01(\x04R\x12uploadCheckpointId\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n" +
@@ -10493,7 +10526,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"totalBytes\x12\x18\n" +
 	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xf9\a\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\x93\b\n" +
 	"\vSubtaskFlow\x121\n" +
 	"\x15records_in_per_second\x18\x01 \x01(\x01R\x12recordsInPerSecond\x122\n" +
 	"\x13bytes_in_per_second\x18\x02 \x01(\x01H\x00R\x10bytesInPerSecond\x88\x01\x01\x128\n" +
@@ -10513,7 +10546,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06totals\x18, \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x127\n" +
 	"\tfunctions\x18P \x03(\v2\x19.holdfast.v1.FunctionTimeR\tfunctions\x12\x1a\n" +
 	"\bactivity\x18Z \x01(\tR\bactivity\x12\x1a\n" +
-	"\x06lag_ms\x18[ \x01(\x04H\tR\x05lagMs\x88\x01\x01B\x16\n" +
+	"\x06lag_ms\x18[ \x01(\x04H\tR\x05lagMs\x88\x01\x01\x12\x18\n" +
+	"\arecords\x18\\ \x01(\x04R\arecordsB\x16\n" +
 	"\x14_bytes_in_per_secondB\x19\n" +
 	"\x17_records_out_per_secondB\x17\n" +
 	"\x15_bytes_out_per_secondB\x15\n" +
@@ -11363,6 +11397,7 @@ func file_holdfast_v1_job_proto_init() {
 	file_holdfast_v1_job_proto_msgTypes[37].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[40].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[45].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[51].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[53].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[58].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[83].OneofWrappers = []any{}

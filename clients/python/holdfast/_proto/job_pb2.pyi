@@ -912,7 +912,7 @@ class ReadHistoryResponse(_message.Message):
     def __init__(self, samples: _Optional[_Iterable[_Union[JobSample, _Mapping]]] = ..., step_ms: _Optional[int] = ..., events: _Optional[_Iterable[_Union[JobEvent, _Mapping]]] = ...) -> None: ...
 
 class JobSample(_message.Message):
-    __slots__ = ("time_ms", "status", "restarts", "dropped", "records_per_second", "lag", "event_time_lag_ms", "busy_ms_per_second", "backpressured_ms_per_second")
+    __slots__ = ("time_ms", "status", "restarts", "dropped", "records_per_second", "lag", "event_time_lag_ms", "busy_ms_per_second", "backpressured_ms_per_second", "records_read")
     TIME_MS_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
     RESTARTS_FIELD_NUMBER: _ClassVar[int]
@@ -922,6 +922,7 @@ class JobSample(_message.Message):
     EVENT_TIME_LAG_MS_FIELD_NUMBER: _ClassVar[int]
     BUSY_MS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     BACKPRESSURED_MS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_READ_FIELD_NUMBER: _ClassVar[int]
     time_ms: int
     status: JobStatus
     restarts: int
@@ -931,7 +932,8 @@ class JobSample(_message.Message):
     event_time_lag_ms: int
     busy_ms_per_second: int
     backpressured_ms_per_second: int
-    def __init__(self, time_ms: _Optional[int] = ..., status: _Optional[_Union[JobStatus, str]] = ..., restarts: _Optional[int] = ..., dropped: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ..., event_time_lag_ms: _Optional[int] = ..., busy_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ...) -> None: ...
+    records_read: int
+    def __init__(self, time_ms: _Optional[int] = ..., status: _Optional[_Union[JobStatus, str]] = ..., restarts: _Optional[int] = ..., dropped: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ..., event_time_lag_ms: _Optional[int] = ..., busy_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., records_read: _Optional[int] = ...) -> None: ...
 
 class JobEvent(_message.Message):
     __slots__ = ("time_ms", "kind", "text", "exception")
@@ -1120,7 +1122,7 @@ class SinkDescription(_message.Message):
     def __init__(self, id: _Optional[str] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., opened: _Optional[bool] = ..., published: _Optional[int] = ..., units: _Optional[int] = ..., bytes: _Optional[int] = ..., records: _Optional[int] = ..., node_id: _Optional[str] = ..., problem: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., border: _Optional[int] = ..., node_name: _Optional[str] = ..., newest: _Optional[int] = ..., topics: _Optional[_Iterable[str]] = ..., bootstrap_servers: _Optional[str] = ..., connector: _Optional[str] = ..., url: _Optional[str] = ..., rejected_rows: _Optional[int] = ..., dropped_fields: _Optional[int] = ..., traits: _Optional[_Union[SinkTraits, _Mapping]] = ...) -> None: ...
 
 class SubtaskDescription(_message.Message):
-    __slots__ = ("operator_uid", "index", "status", "attempt", "fencing_token", "last_seq", "node_id", "instance_id", "restored_checkpoint", "positions", "states", "key_group_start", "key_group_end", "process_id", "node_name", "splits", "flow", "transfer")
+    __slots__ = ("operator_uid", "index", "status", "attempt", "fencing_token", "last_seq", "node_id", "instance_id", "restored_checkpoint", "positions", "states", "key_group_start", "key_group_end", "process_id", "node_name", "splits", "flow", "transfer", "lag")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -1139,6 +1141,7 @@ class SubtaskDescription(_message.Message):
     SPLITS_FIELD_NUMBER: _ClassVar[int]
     FLOW_FIELD_NUMBER: _ClassVar[int]
     TRANSFER_FIELD_NUMBER: _ClassVar[int]
+    LAG_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     index: int
     status: SubtaskStatus
@@ -1157,7 +1160,8 @@ class SubtaskDescription(_message.Message):
     splits: int
     flow: SubtaskFlow
     transfer: StateTransfer
-    def __init__(self, operator_uid: _Optional[str] = ..., index: _Optional[int] = ..., status: _Optional[_Union[SubtaskStatus, str]] = ..., attempt: _Optional[int] = ..., fencing_token: _Optional[int] = ..., last_seq: _Optional[int] = ..., node_id: _Optional[str] = ..., instance_id: _Optional[str] = ..., restored_checkpoint: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateSize, _Mapping]]] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., process_id: _Optional[str] = ..., node_name: _Optional[str] = ..., splits: _Optional[int] = ..., flow: _Optional[_Union[SubtaskFlow, _Mapping]] = ..., transfer: _Optional[_Union[StateTransfer, _Mapping]] = ...) -> None: ...
+    lag: int
+    def __init__(self, operator_uid: _Optional[str] = ..., index: _Optional[int] = ..., status: _Optional[_Union[SubtaskStatus, str]] = ..., attempt: _Optional[int] = ..., fencing_token: _Optional[int] = ..., last_seq: _Optional[int] = ..., node_id: _Optional[str] = ..., instance_id: _Optional[str] = ..., restored_checkpoint: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateSize, _Mapping]]] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., process_id: _Optional[str] = ..., node_name: _Optional[str] = ..., splits: _Optional[int] = ..., flow: _Optional[_Union[SubtaskFlow, _Mapping]] = ..., transfer: _Optional[_Union[StateTransfer, _Mapping]] = ..., lag: _Optional[int] = ...) -> None: ...
 
 class StateTransfer(_message.Message):
     __slots__ = ("upload_checkpoint_id", "bytes", "total_bytes", "entries", "elapsed_ms")
@@ -1174,7 +1178,7 @@ class StateTransfer(_message.Message):
     def __init__(self, upload_checkpoint_id: _Optional[int] = ..., bytes: _Optional[int] = ..., total_bytes: _Optional[int] = ..., entries: _Optional[int] = ..., elapsed_ms: _Optional[int] = ...) -> None: ...
 
 class SubtaskFlow(_message.Message):
-    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals", "functions", "activity", "lag_ms")
+    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals", "functions", "activity", "lag_ms", "records")
     RECORDS_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     BYTES_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     RECORDS_OUT_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -1192,6 +1196,7 @@ class SubtaskFlow(_message.Message):
     FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
     ACTIVITY_FIELD_NUMBER: _ClassVar[int]
     LAG_MS_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_FIELD_NUMBER: _ClassVar[int]
     records_in_per_second: float
     bytes_in_per_second: float
     records_out_per_second: float
@@ -1209,7 +1214,8 @@ class SubtaskFlow(_message.Message):
     functions: _containers.RepeatedCompositeFieldContainer[_probe_pb2.FunctionTime]
     activity: str
     lag_ms: int
-    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., activity: _Optional[str] = ..., lag_ms: _Optional[int] = ...) -> None: ...
+    records: int
+    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., activity: _Optional[str] = ..., lag_ms: _Optional[int] = ..., records: _Optional[int] = ...) -> None: ...
 
 class HotKey(_message.Message):
     __slots__ = ("key", "percent")

@@ -103,6 +103,9 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	if v.rate != "" {
 		a.WriteField(w, "records", "%s", v.rate)
 	}
+	if v.Lag != nil {
+		a.WriteField(w, "lag", "%d", *v.Lag)
+	}
 	if v.StateBackend != "" {
 		a.WriteField(w, "backend", "%s", v.StateBackend)
 	}

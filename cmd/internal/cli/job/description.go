@@ -148,6 +148,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 		Progress: readprogress.Of(d), Sources: jobview.Sources(d), Guarantees: viewGuarantees(d.GetGuarantees()),
 		Owner: d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
 	}
+	v.Lag = jobview.Of(d).Total().Lag
 	if v.CheckpointIntervalMs > 0 {
 		v.CheckpointMode = strings.TrimPrefix(d.GetSpec().GetCheckpoint().GetMode().String(), "CHECKPOINT_MODE_")
 	}
