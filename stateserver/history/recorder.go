@@ -23,7 +23,10 @@ type Leader interface {
 
 // Record adds a frame once per Step while this node is the leader. It returns when ctx ends.
 func (s *Store) Record(ctx context.Context, node *link.Node, leader Leader) {
+	var readings map[string]reading // by job name
 	eachStep(ctx, func() {
+		earlier := readings
+		readings = map[string]reading{}
 		now := node.Now()
 		f := &internalv1.HistoryFrame{TimeMs: now.UnixMilli(), Jobs: map[string]*holdfastv1.JobSample{}}
 		var jobs []*holdfastv1.JobSummary
@@ -34,7 +37,9 @@ func (s *Store) Record(ctx context.Context, node *link.Node, leader Leader) {
 			node.Read(func(view *coordinator.View, _ *keyed.Store) { // one job at a time, so that the log is not held up
 				if d := view.Describe(job.JobId); d != nil {
 					leader.DescribeFlow(view, d)
-					f.Jobs[job.Name] = sampleOf(d, now)
+					sample, r := sampleOf(d, now), earlier[job.Name]
+					r.measure(sample, s.newest(job.Name), d, view.JobRecord(job.JobId))
+					f.Jobs[job.Name], readings[job.Name] = sample, r
 				}
 			})
 		}

@@ -80,6 +80,18 @@ func (s *Store) Samples(job string) (all []*holdfastv1.JobSample) {
 	return all
 }
 
+// `newest` returns the newest sample of the named job, or nil.
+func (s *Store) newest(job string) *holdfastv1.JobSample {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range slices.Backward(s.frames) {
+		if found := f.find(job); found != nil {
+			return found
+		}
+	}
+	return nil
+}
+
 // Summarize adds the rate and the lag of the newest frame to a job's summary, unless the job has ended or the frame is outdated.
 func (s *Store) Summarize(job *holdfastv1.JobSummary, now time.Time) {
 	s.mu.Lock()

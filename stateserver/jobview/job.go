@@ -88,6 +88,16 @@ func (g Graph) Total() (f Flow) {
 	return f
 }
 
+// Read returns how many records the job's sources have read, according to the given totals.
+func (g Graph) Read(totals []*holdfastv1.OperatorTotals) (records int64) {
+	for _, t := range totals {
+		if g.Operator(t.GetOperatorUid()).GetSource() != nil {
+			records += int64(t.GetRecordsIn())
+		}
+	}
+	return records
+}
+
 // Cause follows a value of HeldBackBy upstream from subtask to subtask, and returns the split at the end of that path.
 func (g Graph) Cause(heldBackBy string) string {
 	by := map[string]string{}
