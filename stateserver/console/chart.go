@@ -11,7 +11,7 @@ import (
 // The plot area of a chart, in the units of its view box. templates/drawings.html repeats these values.
 const (
 	plotLeft, plotRight = 62, 412
-	plotTop, plotBottom = 10, 140
+	plotTop, plotBottom = 14, 140
 )
 
 type chart struct {
@@ -27,6 +27,8 @@ type chart struct {
 	Line, Area string
 	Bars       []bar
 	Events     []event
+	// Troubles are the periods of failures and restarts. They are drawn above the plot area, so that a crash loop hides nothing.
+	Troubles []bar
 }
 
 // `event` is a vertical line that marks an event on a chart.
@@ -75,6 +77,8 @@ func (c *chart) scale(points []point, bytes bool, format func(float64) string) (
 
 // timeAxis is the time range that a chart covers, in ms since 1970.
 type timeAxis struct{ from, to int64 }
+
+func (a timeAxis) has(at int64) bool { return at >= a.from && at <= a.to }
 
 func (a timeAxis) x(at int64) int {
 	return plotLeft + int((at-a.from)*(plotRight-plotLeft)/max(a.to-a.from, 1))

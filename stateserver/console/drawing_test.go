@@ -74,3 +74,62 @@ func TestHistory_ChartsKeepAShortPeakAndShowGaps(t *testing.T) {
 		t.Errorf("%d charts, the first: %+v", len(charts), c)
 	}
 }
+
+func TestHistory_ACrashLoopIsOneMarkAboveTheCharts(t *testing.T) {
+	h := &holdfastv1.ReadHistoryResponse{StepMs: 5000}
+	for step := range int64(721) {
+		h.Samples = append(h.Samples, &sample{TimeMs: step * 5000, Restarts: uint64(max(step-359, 0))})
+		if step > 688 { // the timeline has only the newest events
+			h.Events = append(h.Events, &holdfastv1.JobEvent{TimeMs: step * 5000, Kind: holdfastv1.JobEventKind_JOB_EVENT_KIND_FAILURE},
+				&holdfastv1.JobEvent{TimeMs: step * 5000, Kind: holdfastv1.JobEventKind_JOB_EVENT_KIND_RESTART})
+		}
+	}
+	h.Events = append(h.Events, &holdfastv1.JobEvent{TimeMs: 3_600_000, Kind: holdfastv1.JobEventKind_JOB_EVENT_KIND_RELEASE})
+	c := historyCharts(h)[0]
+	if len(c.Events) != 1 || len(c.Troubles) != 1 {
+		t.Fatalf("%d lines and %d bars, want a line for the release and a bar for the crash loop", len(c.Events), len(c.Troubles))
+	}
+	if b := c.Troubles[0]; b.Title != "Failures and restarts from 00:30:00 to 01:00:00" || b.Y+b.Height > plotTop {
+		t.Errorf("the bar is %+v", b)
+	}
+}
+
+// jobOf returns a job whose operators are given as "uid<input". Those whose uid ends with "table" are sinks.
+func jobOf(by holdfastv1.Partitioning, operators ...string) *job {
+	spec := &holdfastv1.JobSpec{}
+	for _, text := range operators {
+		uid, input, _ := strings.Cut(text, "<")
+		o := &holdfastv1.Operator{Uid: uid, Parallelism: 2}
+		if input != "" {
+			o.Inputs = []*holdfastv1.OperatorInput{{OperatorUid: input, Partitioning: by}}
+		}
+		if strings.HasSuffix(uid, "table") {
+			o.Sink = &holdfastv1.SinkSpec{}
+		}
+		spec.Operators = append(spec.Operators, o)
+	}
+	return &job{chains: jobview.Of(&holdfastv1.JobDescription{Spec: spec})}
+}
+
+func TestGraph_ShowsEveryBranchAndSink(t *testing.T) {
+	j := jobOf(holdfastv1.Partitioning_PARTITIONING_FORWARD, "in", "hourly<in", "rank<hourly", "table<hourly", "format<rank", "top-table<format")
+	b := drawGraph(j, nil).Drawings[0].Boxes[0]
+	var got []string
+	for _, name := range b.Names {
+		got = append(got, fmt.Sprint(name.X, " ", name.Text))
+		if name.Y > b.Foot {
+			t.Errorf("%q covers the figures of the box", name.Text)
+		}
+	}
+	want := []string{"12 in", "12 → hourly", "25 rank", "25 → format", "180 sink", "25 → top-table", "180 sink", "25 table"}
+	if !slices.Equal(got, want) || b.Title != "in → hourly → rank → format → top-table; hourly → table" || strings.Count(b.Tree, "M") != 2 {
+		t.Errorf("got %q with the title %q and the lines %q\nwant %q", got, b.Title, b.Tree, want)
+	}
+}
+
+func TestGraph_OfManyChainsRunsDownThePage(t *testing.T) {
+	j := jobOf(holdfastv1.Partitioning_PARTITIONING_HASH, "a", "b<a", "c<b", "d<c", "e<d", "f<e")
+	if all := drawGraph(j, nil).Drawings; len(all) != 1 || all[0].Class != "down fit" {
+		t.Errorf("%d drawings, the first of the class %q", len(all), all[0].Class)
+	}
+}

@@ -18,11 +18,9 @@ const (
 	// laneWidth is the space reserved for an edge in each layer that the edge passes through.
 	laneWidth = 16
 	margin    = 12
-	// namesShown and nameLength limit the number and the length of the names in a box.
-	namesShown, nameLength = 4, 21
 	// These are the widths up to which a drawing is scaled down to fit, for the left-to-right and the top-to-bottom layout. A wider
-	// drawing scrolls.
-	fitWidthAcross, fitWidthDown = 1300, 460
+	// drawing from left to right is left out, because its end would be hidden. A wider one from top to bottom scrolls.
+	fitWidthAcross, fitWidthDown = 1500, 460
 )
 
 // graph is drawn twice: from left to right, and for narrow screens from top to bottom.
@@ -42,6 +40,8 @@ type box struct {
 	Current     bool
 	Path, Title string
 	Names       []label
+	// Tree is an SVG path that connects the branches among the names.
+	Tree string
 	// Foot is the vertical position at which the box's figures begin.
 	Foot                 int
 	Subtasks, Load, Last string
@@ -49,7 +49,7 @@ type box struct {
 }
 
 type label struct {
-	Y           int
+	X, Y        int
 	Text, Class string
 }
 
@@ -137,7 +137,10 @@ func drawGraph(j *job, current *jobview.Chain) *graph {
 		if dir.down {
 			d.Class = "down"
 		}
-		if d.Width <= fitWidthDown || !dir.down && d.Width <= fitWidthAcross {
+		if !dir.down && d.Width > fitWidthAcross {
+			continue
+		}
+		if d.Width <= fitWidthDown || !dir.down {
 			d.Class += " fit"
 		}
 		for _, p := range slices.Concat(layers...) {
@@ -259,30 +262,13 @@ func labelled(e *jobview.Edge, x, y int) arrow {
 	return a
 }
 
-func boxHeight(c *jobview.Chain) int { return boxBase + lineHeight*min(len(c.Shown), namesShown) }
+func boxHeight(c *jobview.Chain) int { return boxBase + lineHeight*len(c.Shown) }
 
 func newBox(j *job, c *jobview.Chain) box {
 	b := box{Width: boxWidth, Height: boxHeight(c), Class: "unknown", Path: j.operatorLink(c.UID()).Path, Shares: loadOf(c.Flow), Load: strings.ToLower(chainStatus(c).Text)}
 	b.Foot = b.Height - boxBase + 12
-	var names []string
-	slow := jobview.SlowFunction(c.Subtasks)
-	for i, o := range c.Shown {
-		name := label{Y: 23 + i*lineHeight, Text: "→ " + cut(plain(o.GetUid()), nameLength), Class: "next"}
-		switch {
-		case i == 0:
-			name.Text, name.Class = cut(plain(o.GetUid()), nameLength-2), "first"
-		case i == namesShown-1 && len(c.Shown) > namesShown:
-			name.Text = fmt.Sprintf("→ %d more", len(c.Shown)-i)
-		}
-		if slow != nil && slow.OperatorUID == o.GetUid() {
-			name.Class += " slow"
-		}
-		names = append(names, plain(o.GetUid()))
-		if i < namesShown {
-			b.Names = append(b.Names, name)
-		}
-	}
-	b.Title, b.Subtasks = strings.Join(names, " → "), fmt.Sprintf("× %d", c.Operators[0].GetParallelism())
+	b.Subtasks = fmt.Sprintf("× %d", c.Operators[0].GetParallelism())
+	b.addNames(c)
 	if b.Shares != nil {
 		b.Class, b.Load = "idle", fmt.Sprintf("busy %s, waits %s", percent(b.Shares.Busy), percent(waitShare(c.Flow)))
 		if c.MostBackpressuredMs >= jobview.BackpressuredMs {

@@ -13,6 +13,8 @@ const (
 	leastChartMs = 60_000
 	// missedSteps is how many samples in a row may be missing before the line of a chart is broken.
 	missedSteps = 2
+	// markSpacing is the least distance between two marks of events, in the units of a chart. Closer marks are merged.
+	markSpacing = 12
 )
 
 type sample = holdfastv1.JobSample
@@ -44,7 +46,7 @@ func share(percentage float64) string { return short(percentage) + " %" }
 // `history` returns the job's charts and timeline. It returns no error, because the rest of the page is useful without the history.
 func (j *job) history() (charts, timeline block) {
 	h, err := ask(j.visit, j.jobs.ReadHistory, &holdfastv1.ReadHistoryRequest{Job: j.id()})
-	charts = block{Title: "The last hour", Charts: historyCharts(h), Note: "Vertical lines mark the events of the timeline."}
+	charts = block{Title: "The last hour", Charts: historyCharts(h), Note: "Red marks above a chart are failures and restarts. Vertical lines are the other events of the timeline."}
 	if err != nil {
 		charts.Note = explain(err).sentence
 	} else if len(charts.Charts) == 0 {
@@ -60,12 +62,7 @@ func historyCharts(h *holdfastv1.ReadHistoryResponse) (charts []*chart) {
 	}
 	to := samples[len(samples)-1].TimeMs
 	axis := timeAxis{min(samples[0].TimeMs, to-leastChartMs), to}
-	var events []event
-	for _, e := range h.Events {
-		if e.TimeMs >= axis.from && e.TimeMs <= axis.to {
-			events = append(events, event{axis.x(e.TimeMs), clock(e.TimeMs) + " " + plain(cut(e.Text, 100)), eventBadge(e).Tone})
-		}
-	}
+	events, troubles := eventLines(h, axis), troubleBars(h, axis)
 	for _, f := range figures {
 		var points []point
 		for i, s := range samples {
@@ -75,10 +72,64 @@ func historyCharts(h *holdfastv1.ReadHistoryResponse) (charts []*chart) {
 		}
 		if len(points) > 0 {
 			c := lineChart(f.title, points, axis, (missedSteps+1)*int64(h.StepMs), f.format)
-			c.Events, charts = events, append(charts, c)
+			c.Events, c.Troubles = events, troubles
+			charts = append(charts, c)
 		}
 	}
 	return charts
+}
+
+// isTrouble reports whether an event is of a kind that a crash loop repeats.
+func isTrouble(e *holdfastv1.JobEvent) bool {
+	return e.Kind == holdfastv1.JobEventKind_JOB_EVENT_KIND_FAILURE || e.Kind == holdfastv1.JobEventKind_JOB_EVENT_KIND_RESTART
+}
+
+// eventLines returns the lines for all events other than failures and restarts.
+func eventLines(h *holdfastv1.ReadHistoryResponse, axis timeAxis) (marks []event) {
+	for _, e := range h.Events {
+		if isTrouble(e) || !axis.has(e.TimeMs) {
+			continue
+		}
+		line := event{axis.x(e.TimeMs), clock(e.TimeMs) + " " + plain(cut(e.Text, 100)), eventBadge(e).Tone}
+		if last := len(marks) - 1; last >= 0 && line.X-marks[last].X < markSpacing {
+			marks[last].Title += "\n" + line.Title
+		} else {
+			marks = append(marks, line)
+		}
+	}
+	return marks
+}
+
+// troubleBars returns a bar for each period of failures and restarts. The timeline has only the newest of those, so older restarts
+// come from the samples.
+func troubleBars(h *holdfastv1.ReadHistoryResponse, axis timeAxis) (bars []bar) {
+	const thickness = 5
+	var times []int64
+	for _, e := range h.Events {
+		if isTrouble(e) && axis.has(e.TimeMs) {
+			times = append(times, e.TimeMs)
+		}
+	}
+	for i, s := range h.Samples[1:] {
+		if s.Restarts > h.Samples[i].Restarts {
+			times = append(times, s.TimeMs)
+		}
+	}
+	slices.Sort(times)
+	first := 0
+	for i, at := range times {
+		if i+1 < len(times) && axis.x(times[i+1])-axis.x(at) < markSpacing {
+			continue
+		}
+		title := "Failure or restart at " + clock(at)
+		if i > first {
+			title = fmt.Sprintf("Failures and restarts from %s to %s", clock(times[first]), clock(at))
+		}
+		left := axis.x(times[first])
+		bars = append(bars, bar{X: left - thickness/2, Y: 1, Width: axis.x(at) - left + thickness, Height: thickness, Title: title})
+		first = i + 1
+	}
+	return bars
 }
 
 func eventBadge(e *holdfastv1.JobEvent) cell { return badge(word(e.GetKind(), "JOB_EVENT_KIND_")) }

@@ -184,7 +184,7 @@ func (j *job) tiles() []fact {
 	}
 	tiles := []fact{
 		{"Records read", known(all.In, perSecond).noted("a second" + j.totalRead())},
-		{"Lag", known(all.Lag, count).noted("records, at the last checkpoint")},
+		{"Lag", known(all.Lag, count).noted("records yet to process")},
 		{"Latest checkpoint", checkpoint},
 		{"Subtasks", textf("%d / %d", s.GetSubtasksRunning(), s.GetSubtasks()).noted(fmt.Sprintf("%s, %d on standby", plural(s.GetRestarts(), "restart"), j.GetStandbySlots()))},
 	}
@@ -228,9 +228,7 @@ func (j *job) chainTable() *table {
 	t := newTable("Operators", "", "*Operator", "Status", "#Subtasks", "#Records in/s", "#Records out/s", "Busiest subtask", "Back-pressure", "Low watermark", "#Late", "#Lag")
 	for _, c := range j.chains {
 		name := j.operatorLink(c.Shown[0].GetUid())
-		for _, o := range c.Shown[1:] {
-			name.Note = strings.TrimSpace(name.Note + " → " + plain(o.GetUid()))
-		}
+		name.Note = strings.TrimSpace(strings.TrimPrefix(chainText(chainLines(c)), name.Text))
 		t.add(name, chainStatus(c), textf("%d / %d", runningIn(c), len(c.Subtasks)), known(c.In, perSecond), known(c.Out, perSecond),
 			loadCell(c.Flow), pressureCell(c.Flow), watermarkCell(c.Flow), id(j.lateIn(c)), known(c.Lag, count))
 	}

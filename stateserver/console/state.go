@@ -135,7 +135,10 @@ func statePage(r *reader, p *page) error {
 		return err
 	}
 	b := block{Title: plain(r.declared.uid()) + " / " + plain(r.declared.name()), Text: fmt.Sprintf("From %s: %s.", o, r.declared.declaration())}
-	rows, others := r.entryTables(entries)
+	rows, others := r.entryTables(entries, r.watermarks(o))
+	if rows != nil {
+		b.Note = r.windowNote(o)
+	}
 	b.Table = cmp.Or(rows, others)
 	if key != "" {
 		b.Table.Empty = fmt.Sprintf("The key “%s”, read as %s, has no value.", plain(cut(key, 200)), r.declared.TypedAs())
@@ -155,7 +158,7 @@ func statePage(r *reader, p *page) error {
 }
 
 // entryTables returns a table of the windows or joined values, which is nil if there are none, and a table of all other entries.
-func (r *reader) entryTables(entries []*holdfastv1.StateEntry) (rows, others *table) {
+func (r *reader) entryTables(entries []*holdfastv1.StateEntry, watermarks []int64) (rows, others *table) {
 	value := "*Value"
 	if r.declared.HasTimers() {
 		value = "*Fires at"
@@ -164,8 +167,9 @@ func (r *reader) entryTables(entries []*holdfastv1.StateEntry) (rows, others *ta
 	for _, raw := range entries {
 		e := r.decode(raw)
 		if held, _ := e.Value.(values.Rows); len(held) > 0 {
-			rows = cmp.Or(rows, rowTable(held[0]))
-			addRows(rows, e, held, maxRows/len(entries))
+			status := func(row values.Map) []cell { return r.windowStatus(row, watermarks) }
+			rows = cmp.Or(rows, rowTable(held[0], status(held[0]) != nil))
+			addRows(rows, e, held, maxRows/len(entries), status)
 			continue
 		}
 		waits := text("")
@@ -177,9 +181,52 @@ func (r *reader) entryTables(entries []*holdfastv1.StateEntry) (rows, others *ta
 	return rows, others.compact()
 }
 
+// windowNote explains closed windows. It returns "" unless the state holds windows in event time.
+func (r *reader) windowNote(o origin) string {
+	switch {
+	case !r.declared.HasEventTimeWindows():
+		return ""
+	case r.watermarks(o) == nil:
+		return "Some of these windows may be closed. Only the live state of a running job shows which."
+	}
+	return "A closed window has emitted its result, and is kept because further records may still revise that result."
+}
+
+// `watermarks` returns the watermarks of the subtasks that hold the state. It returns nil unless all of them are known, which they
+// are only for the live state of a running job.
+func (r *reader) watermarks(o origin) (all []int64) {
+	if o != (origin{}) {
+		return nil
+	}
+	for _, s := range r.chains.ChainOf(r.declared.uid()).Subtasks {
+		if s.Flow == nil || s.Flow.WatermarkMs == nil {
+			return nil
+		}
+		all = append(all, *s.Flow.WatermarkMs)
+	}
+	return all
+}
+
+// windowStatus returns the cell that says whether a window is closed. It returns nil if the row is no window in event time or the watermarks are unknown.
+func (r *reader) windowStatus(row values.Map, watermarks []int64) []cell {
+	closesAt, isWindow := r.declared.ClosesAt(row)
+	switch {
+	case !isWindow || len(watermarks) == 0:
+		return nil
+	case closesAt <= slices.Min(watermarks):
+		return []cell{{Text: "CLOSED", Tone: quiet}}
+	case closesAt <= slices.Max(watermarks): // some subtasks have closed it
+		return []cell{{Text: "CLOSING", Tone: primary}}
+	}
+	return []cell{{Text: "OPEN", Tone: good}}
+}
+
 // rowTable returns an empty table with the columns of a row. All rows of a state have the same columns.
-func rowTable(row values.Map) *table {
+func rowTable(row values.Map, hasStatus bool) *table {
 	t := newTable("Entries", "", "*key")
+	if hasStatus {
+		t.Columns = append(t.Columns, column{Name: "status"})
+	}
 	for _, field := range values.Columns(row) {
 		c := column{Name: values.Text(field.Key), Class: "wide"}
 		if _, isTime := field.Value.(values.Time); isTime {
@@ -193,9 +240,9 @@ func rowTable(row values.Map) *table {
 }
 
 // addRows adds at most `most` rows of a key to the table, so that one key cannot push the others off the page.
-func addRows(t *table, e entry, rows values.Rows, most int) {
+func addRows(t *table, e entry, rows values.Rows, most int, status func(values.Map) []cell) {
 	for i, row := range rows[:min(len(rows), most)] {
-		cells := []cell{e.keyCell()}
+		cells := append([]cell{e.keyCell()}, status(row)...)
 		if i == most-1 && len(rows) > most {
 			cells[0].Note = "This key has " + plural(len(rows)-most, "more row") + "."
 		}

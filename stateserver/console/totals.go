@@ -20,12 +20,7 @@ func dropped(s *holdfastv1.JobSummary) cell {
 
 // totalRead returns a phrase for the end of a note that says how many records the sources have read.
 func (j *job) totalRead() string {
-	var read uint64
-	for _, t := range j.GetTotals() {
-		if j.chains.Operator(t.GetOperatorUid()).GetSource() != nil {
-			read += t.GetRecordsIn()
-		}
-	}
+	read := j.chains.Read(j.GetTotals())
 	if read == 0 {
 		return ""
 	}

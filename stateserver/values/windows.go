@@ -158,3 +158,28 @@ func result(kind string, accumulator any) any {
 	}
 	return exactValue(text)
 }
+
+// HasEventTimeWindows reports whether the state holds windows that a watermark closes.
+func (d *Decoder) HasEventTimeWindows() bool {
+	_, f := d.contentType()
+	defined := d.Operator.GetDefinition().GetWindows()
+	return f != plainValues && defined.GetCount() == 0 && !defined.GetProcessingTime()
+}
+
+// ClosesAt returns the watermark that closes a window which this decoder has decoded. For a slice, that is the watermark which closes
+// the slice's last window. ok is false if the row is no window in event time.
+func (d *Decoder) ClosesAt(row Map) (watermarkMs int64, ok bool) {
+	if d.layout == nil || !d.HasEventTimeWindows() {
+		return 0, false
+	}
+	for _, field := range row {
+		at, _ := field.Value.(Time)
+		switch field.Key {
+		case "end":
+			return int64(at) - 1, true
+		case "slice_start":
+			return d.layout.From(int64(at)).End - 1, true
+		}
+	}
+	return 0, false
+}

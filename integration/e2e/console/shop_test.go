@@ -122,7 +122,7 @@ func TestConsole_Shop(t *testing.T) {
 
 	b := startBrowser(t)
 	b.open(s.console(0) + "/jobs/shop/state?state=per-minute/windows-named&key=74")
-	b.shows(fmt.Sprintf("74\t%s\t%s\t720.20\t2", start.Format(time.DateTime), end.Format(time.DateTime)))
+	b.shows(fmt.Sprintf("74\tOPEN\t%s\t%s\t720.20\t2", start.Format(time.DateTime), end.Format(time.DateTime)))
 	s.checkWindow(fmt.Sprintf(`[{"aggregates":{"orders":2,"revenue":"720.20"},"end":%q,"start":%q}]`, end.Format(time.RFC3339), start.Format(time.RFC3339)))
 	b.click("First page")
 	b.inspect("shop-state")
