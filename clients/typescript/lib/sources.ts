@@ -89,7 +89,13 @@ function withoutTombstones<T>(source: Vertex, codec: Codec<T>): Tap<T> {
 
 type Deserializer<T> = Codec<T> | ((message: KafkaMessage) => T | undefined | Promise<T | undefined>)
 
-/** Returns the rows of Kafka topics in the format `registry()` or `debezium()`, without tombstones. */
+/** Returns a format's properties without the columns of its row type. Only files take columns; the codec converts the fields. */
+function forTopics<T>({ properties, codec }: SourceFormat<T>): Record<string, string> {
+  const { columns, ...others } = properties
+  return "columns" in codec && codec.columns === columns ? others : properties
+}
+
+/** Returns the rows of Kafka topics in the format `jsonLines()`, `registry()` or `debezium()`, without tombstones. */
 export function fromKafka<T>(
   options: KafkaSourceOptions & { format: SourceFormat<T>; eventTime?: RowTime<NoInfer<T>> },
 ): Stream<T>
@@ -104,7 +110,7 @@ export function fromKafka<T>(
   options: KafkaSourceOptions & { format?: Deserializer<T> | SourceFormat<T>; eventTime?: RowTime<T> },
 ): Stream<T> {
   const { format = string as Codec<T>, eventTime } = options
-  const ofNodes = "codec" in format ? format.properties : undefined
+  const ofNodes = "codec" in format ? forTopics(format) : undefined
   const properties = propertiesOf(ofNodes, { "event-time": eventTime?.column }, options.properties)
   if (eventTime?.column && !properties.format) {
     throw new TypeError("eventTime.column needs a format such as registry(): use eventTime.timestamp")

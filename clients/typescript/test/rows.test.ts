@@ -134,3 +134,10 @@ test("a test run takes rows, and shows upserts and deletes", async () => {
     ['undefined {"id":1,"name":"Ann"}', '{"id":2} undefined'],
   )
 })
+
+test("a topic of JSON rows gets no columns from its row type", () => {
+  const format = hf.jsonLines(User, { timeZone: "UTC" })
+  const users = hf.fromKafka({ bootstrapServers: "unused", topics: "users", format })
+  const [source] = users.print().job({ name: "test" }).plan.steps
+  assert.deepEqual(source?.kafkaSource?.properties, { format: "json", "time-zone": "UTC" })
+})
