@@ -472,7 +472,7 @@ bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache
 ##@ Check
 
 .PHONY: verify
-verify: needs-test check-proto proto-breaking check-alerts lint test-python lint-typescript test-typescript lint-java test-java test-quick-librdkafka lint-packages lint-examples site test-long-pages test-examples model test-compat-rescale sample test ## what CI runs: static checks first, tests last
+verify: needs-test check-proto proto-breaking check-alerts lint test-python lint-typescript test-typescript lint-java test-java test-quick-librdkafka lint-packages lint-examples site test-long-pages test-tutorial test-examples model test-compat-rescale sample test ## what CI runs: static checks first, tests last
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
