@@ -14,7 +14,11 @@ Selector = Callable[[Any], Any] | None
 
 
 class Count(AggregateFunction):
-    """Counts the values, None included."""
+    """Counts the values, None included. To count only those that meet a condition, give the condition to Sum."""
+
+    def __init__(self, *condition: object) -> None:
+        if condition:
+            raise JobProgramError("Count takes no argument; to count by a condition, use Sum(lambda value: CONDITION)")
 
     def create_accumulator(self) -> int:
         return 0
@@ -48,10 +52,21 @@ class _Selected(AggregateFunction):
 
 
 class Sum(_Selected):
-    """The sum of the values, or of the numbers that a function extracts from them. It skips None."""
+    """The sum of the values, or of the numbers that a function extracts from them. It skips None, and counts True as 1."""
 
     def merge(self, a: Any, b: Any) -> Any:
+        a, b = addend(a), addend(b)
         return b if a is None else a if b is None else a + b
+
+
+def addend(value: Any) -> Any:
+    """Returns a value as a sum takes it. `+` would join texts, and would combine NumPy's booleans with `or`."""
+    kind = type(value)
+    if kind is int or kind is float:
+        return value
+    if kind is str:
+        raise TypeError("a sum needs numbers, but got a str; declare the field as a number, or convert it")
+    return int(value) if kind.__name__ in ("bool", "bool_") else value
 
 
 class Min(_Selected):

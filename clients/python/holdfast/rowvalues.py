@@ -155,7 +155,8 @@ def to_row(value: Any) -> bytes:
         return row
     if hasattr(value, "iloc") and all(isinstance(name, str) for name in value.index):  # a row of a DataFrame
         return to_json(dict(value.items()))
-    raise TypeError(f"a row needs named fields, which a {type(value).__name__} does not have: emit a dataclass or a dict")
+    hint = "; for several rows, use `yield` in a window's function or in flat_map" if isinstance(value, list) else ""
+    raise TypeError(f"a row needs named fields, which a {type(value).__name__} does not have: emit a dataclass or a dict{hint}")
 
 
 def _in_notation(value: Any) -> Any:

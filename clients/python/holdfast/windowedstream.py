@@ -178,7 +178,7 @@ def windowed(
 
     def decorate(function: Callable[..., Any]) -> WindowOperator:
         if not aggregates:
-            raise JobProgramError("@windowed needs at least one aggregate for the function, such as count=Count()")
+            raise JobProgramError("@windowed needs at least one aggregate, such as count=Count(), or values=ToList()")
         check_call(default_name(function) or "the function", function, "key", "window", **aggregates)
         names = tuple(aggregates)
 

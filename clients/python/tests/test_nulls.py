@@ -50,3 +50,25 @@ def test_named_aggregates_skip_none(windows):
 def test_a_rolling_aggregate_skips_none(method):
     got = results(lambda keyed: getattr(keyed, method)(1).map(lambda row: (row[0], 0, row[1])))
     assert got == {key: in_sql(method[:3], values) for key, values in enumerate(SEQUENCES)}
+
+
+def sum_of(values):
+    test = StreamTest(lambda rows: rows.key_by(lambda _: "k").window(WINDOWS[0]).sum(lambda row: row[0], lambda key, window, n: repr(n)))
+    test.send(*[(value,) for value in values], at=0)
+    test.end()
+    return test.output()
+
+
+@pytest.mark.parametrize("flags", [[True], [False], [None, True], [True, False, True]])
+def test_a_sum_counts_true_as_one(flags):
+    assert sum_of(flags) == [repr(in_sql("sum", flags))]
+
+
+def test_a_sum_refuses_text():
+    with pytest.raises(Exception, match="a sum needs numbers"):
+        sum_of(["1", "2"])
+
+
+def test_count_names_the_way_to_count_by_a_condition():
+    with pytest.raises(hf.JobProgramError, match="use Sum"):
+        hf.Count(bool)
