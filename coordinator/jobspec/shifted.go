@@ -1,12 +1,48 @@
 package jobspec
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
+
+// ShiftedDays returns a warning for each operator whose windows are days or months of another time zone than the one in which their
+// input's local times are read. A date, which counts as midnight, would then fall into the day before.
+func ShiftedDays(s *holdfastv1.JobSpec) (warnings []string) {
+	zones := map[string]string{}
+	for _, o := range s.Operators {
+		zone := ""
+		if p := o.GetSource().GetProperties(); p["event-time"] != "" {
+			zone = p["time-zone"]
+		}
+		for _, in := range o.Inputs {
+			if !in.Table {
+				zone = cmp.Or(zone, zones[in.OperatorUid])
+			}
+		}
+		if w := o.GetDefinition().GetWindows(); hasWholeDays(w) {
+			own := cmp.Or(w.TimeZone, "UTC")
+			if zone != "" && strings.TrimPrefix(zone, "Etc/") != strings.TrimPrefix(own, "Etc/") {
+				warnings = append(warnings, fmt.Sprintf("the windows of %q begin at midnight in %s, but the days of their input begin at midnight in %s, "+
+					"so a record can count for another day than its own. Unless you want that, give both the same time zone", o.Uid, own, zone))
+			}
+			zone = own
+		}
+		zones[o.Uid] = zone
+	}
+	return warnings
+}
+
+// hasWholeDays reports whether w, which may be nil, describes windows of event time that begin and end at midnight.
+func hasWholeDays(w *holdfastv1.WindowDefinition) bool {
+	const day = 24 * 60 * 60 * 1000
+	days := w.GetSizeMs() > 0 && w.GetSizeMs()%day == 0 && w.GetSlideMs()%day == 0
+	return (days || w.GetMonths() > 0) && w.GetOffsetMs()%day == 0 && !w.GetProcessingTime()
+}
 
 // ShiftedResults returns a warning for each left interval join whose results reach an event-time window. An unmatched value may
 // land in a later window than the user expects. An SQL query would use the value's own timestamp, but the join learns that the

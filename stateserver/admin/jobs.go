@@ -178,7 +178,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	})
 	if !res.Joined {
 		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, res.JobId, spec, before)...)
-		out.Warnings = append(out.Warnings, jobspec.ShiftedResults(spec)...)
+		out.Warnings = slices.Concat(out.Warnings, jobspec.ShiftedResults(spec), jobspec.ShiftedDays(spec))
 		out.Notes = append(out.Notes, jobspec.DelayedOutput(spec)...)
 	}
 	if from := r.GetRestore(); !res.Joined && out.ReplacesGeneration == 0 && (from.GetPath() != "" || from.GetCheckpointId() != 0) {
