@@ -26,7 +26,7 @@ func Reject(format string, args ...any) error {
 
 // Rejections that several formats share.
 var (
-	ErrNull     = Reject("expected a value, got null or nothing")
+	ErrNull     = Reject("expected a value, got null or nothing; if it may be missing, declare the field as nullable")
 	ErrTooLarge = Reject("the record is larger than 16 MiB")
 	ErrTooDeep  = Reject("the record has more than %d levels of nesting", MaxDepth)
 	ErrNotUTF8  = Reject("the text is not valid UTF-8")

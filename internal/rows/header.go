@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -16,6 +17,23 @@ func Fold(name string) string {
 		}
 		return unicode.ToLower(r)
 	}, name)
+}
+
+// AsField returns a column's name as a program could name a field, without the symbols: "Cost (EUR) %" becomes cost_eur.
+func AsField(name string) string {
+	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Digit, unicode.Mark) })
+	return strings.Join(words, "_")
+}
+
+// withSymbols returns the index of the only name that differs from a column's by symbols, as "Cost $" does from cost, or else -1.
+func withSymbols(column string, names []string) int {
+	folded := Fold(column)
+	matches := func(name string) bool { return name != "" && Fold(AsField(name)) == folded }
+	i := slices.IndexFunc(names, matches)
+	if i < 0 || slices.ContainsFunc(names[i+1:], matches) {
+		return -1
+	}
+	return i
 }
 
 // Find returns the index of the column that a name in a file stands for, or -1. An exact name wins over a folded one.
@@ -73,7 +91,7 @@ func (s FileSettings) SourceConverter() *Converter {
 }
 
 // Match returns, for each declared column, the column's index among the file's column names, or -1 if the column is absent. An
-// exact name wins over a folded one. Any error is a *Mismatch.
+// exact name wins over a folded one, and that over one with symbols. Any error is a *Mismatch.
 func (s FileSettings) Match(names []string) ([]int, error) {
 	declared, indexes := s.Columns.Names(), make([]int, len(s.Columns))
 	exact, folded := map[string][]int{}, map[string][]int{}
@@ -98,6 +116,14 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 			indexes[i], spare[found[0]] = found[0], ""
 		}
 	}
+	for i, name := range declared {
+		if indexes[i] >= 0 {
+			continue
+		}
+		if found := withSymbols(name, spare); found >= 0 {
+			indexes[i], spare[found] = found, ""
+		}
+	}
 	if len(indexes) > 0 && slices.Max(indexes) < 0 {
 		return nil, Mismatched("the file has none of the columns %s", strings.Join(declared, ", "))
 	}
@@ -109,7 +135,7 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 			return nil, errNoColumn(c.Name, names, spare)
 		}
 		if other := similar(c.Name, spare); other != "" && s.UnknownFields != "ignore" {
-			return nil, Mismatched("the file has no column %q, but has %.100q; rename one, or set unknown-fields to ignore if they differ", c.Name, other)
+			return nil, Mismatched("%s, or else set unknown-fields to ignore", hasOther(c.Name, other))
 		}
 	}
 	return indexes, nil
@@ -123,9 +149,13 @@ func errNoColumn(column string, names, spare []string) error {
 		return Mismatched("the file has no column %q; it has %.300q", column, strings.Join(names, ", "))
 	}
 	if other := similar(column, spare); other != "" {
-		return Mismatched("the file has no column %q, but has %.100q; rename one", column, other)
+		return Mismatched("%s", hasOther(column, other))
 	}
 	return Mismatched("the file has no column %q among its %d columns", column, len(names))
+}
+
+func hasOther(column, other string) string {
+	return fmt.Sprintf("the file has no column %q, but has %.100q; if you mean that one, name the field %.100s", column, other, AsField(other))
 }
 
 // `similar` returns a name that looks like a misspelling of the column, or like the column's name followed by a unit.
@@ -137,6 +167,16 @@ func similar(column string, names []string) string {
 		return names[i]
 	}
 	return spelling.Nearest(column, names)
+}
+
+// Alike returns the names that are similar to a column's, or that share a word with it.
+func Alike(column string, names []string) []string {
+	const shortestWord = 4
+	nearest, words := similar(column, names), strings.Split(AsField(column), "_")
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		shared := func(word string) bool { return len(word) >= shortestWord && slices.Contains(words, word) }
+		return name != nearest && !slices.ContainsFunc(strings.Split(AsField(name), "_"), shared)
+	})
 }
 
 // Without returns the columns that are not named in `omit`.

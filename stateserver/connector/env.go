@@ -100,7 +100,8 @@ func (e *Env) locate(url string) (root, dir storage.Location, err error) {
 		return root, dir, fmt.Errorf("%w: connectors cannot use %s; write file:///path or s3://bucket/path", storage.ErrUnknownScheme, dir)
 	}
 	if root, err = e.Roots.Find(dir); err != nil {
-		return root, dir, fmt.Errorf("%w: %s is not below a directory that jobs may use (%s); add the directory to connector.allowed-roots on every node",
+		return root, dir, fmt.Errorf("%w: %s is not below a directory that jobs may use (%s); add the directory to connector.allowed-roots on every node, "+
+			"or name it with --data-root for a local run",
 			storage.ErrRefused, dir, cmp.Or(e.Roots.String(), "there is none"))
 	}
 	if rel, _ := dir.Below(root); dotted(rel) {

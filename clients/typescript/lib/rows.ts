@@ -39,7 +39,7 @@ export function fieldType<T>(sql: string, convert: (value: unknown) => T): Field
 }
 
 function mismatch(value: unknown, expected: string): never {
-  if (value === undefined) throw new TypeError("the field is absent: declare it with optional()")
+  if (value === undefined) throw new TypeError("the field is absent: check its name, or declare it with optional()")
   return refuse(untyped(value), value === null ? `${expected}: declare it with nullable()` : expected)
 }
 

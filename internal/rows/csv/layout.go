@@ -134,7 +134,11 @@ func (f *Format) rate(l *layout) {
 	for i, r := range l.records {
 		found := map[string]bool{}
 		for _, cell := range r.cells {
-			if name := rows.Fold(norm.NFC.String(cell)); declared[name] {
+			name := rows.Fold(norm.NFC.String(cell))
+			if !declared[name] {
+				name = rows.Fold(rows.AsField(name))
+			}
+			if declared[name] {
 				found[name] = true
 			}
 		}

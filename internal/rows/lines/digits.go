@@ -18,8 +18,8 @@ var stringOrFraction = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+\.\d+(?:[eE][-+]
 
 // Warning implements rows.Warner. It looks at the next 128 KiB of the file.
 func (r *jsonReader) Warning() (kind, text string) {
-	if r.format.Spellings() != nil {
-		return "", ""
+	if fields := r.format.Spellings(); fields != nil {
+		return r.absentField(fields)
 	}
 	head := r.Data[:min(len(r.Data), textfile.HeadSize)]
 	head = head[:bytes.LastIndexAny(head, ",}")+1] // the last number may be cut off

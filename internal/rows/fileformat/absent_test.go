@@ -1,0 +1,25 @@
+package fileformat
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+func TestJSON_WarnsOfAFieldThatNoObjectHas(t *testing.T) {
+	for data, want := range map[string]string{
+		`{"id":1,"home_score":2}`:                            `no field "home_goals", but they have ["home_score"]`,
+		"[\n{\n\"id\": 1,\n\"homeGaols\": 2\n}\n]":           `["homeGaols"]`,
+		`{"id":1,"home_score":2}` + "\n" + `{"HomeGoals":1}`: "",
+		`{"id":1,"remark":"none"}`:                           "",
+	} {
+		r, err := source(t, "json&columns=id INT, home_goals INT").NewReader(file([]byte(data)), nil)
+		require.NoError(t, err)
+		if _, got := r.(rows.Warner).Warning(); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got the warning %q, want %q", data, got, want)
+		}
+		r.Close()
+	}
+}

@@ -1,0 +1,54 @@
+package lines
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/textfile"
+)
+
+// mostNamesCompared limits the names among which a misspelled field is looked for.
+const mostNamesCompared = 256
+
+// absentField returns a warning if no object in the next 128 KiB has one of the fields, while some have a name like it. An optional
+// field that is misspelled would otherwise be null in every row, without a word.
+func (r *jsonReader) absentField(fields rows.Columns) (kind, text string) {
+	var others []string
+	found := make([]bool, len(fields))
+	for _, name := range namesIn(r.Data[:min(len(r.Data), textfile.HeadSize)]) {
+		if i := fields.Find(name); i >= 0 {
+			found[i] = true
+		} else {
+			others = append(others, name)
+		}
+	}
+	for i, field := range fields {
+		given := slices.ContainsFunc(r.constants, func(c rows.Constant) bool { return rows.Fold(c.Name) == rows.Fold(field.Name) })
+		if alike := rows.Alike(field.Name, others); !found[i] && !given && len(alike) > 0 {
+			return "absent-field", fmt.Sprintf("the first objects have no field %q, but they have %.200q; if you mean one of those, correct the name", field.Name, alike)
+		}
+	}
+	return "", ""
+}
+
+// namesIn returns the names of the fields of the complete objects in a text, each name once.
+func namesIn(text []byte) (names []string) {
+	seen := map[string]bool{}
+	for len(names) < mostNamesCompared {
+		text = bytes.TrimLeft(text, " \t\r\n,[]")
+		n := elementLength(text)
+		if n == 0 {
+			return names
+		}
+		for s := rows.Fields(text[:n]); s.Next(); {
+			if !seen[string(s.Name)] {
+				seen[string(s.Name)] = true
+				names = append(names, string(s.Name))
+			}
+		}
+		text = text[n:]
+	}
+	return nil // the names are data, as in a map
+}
