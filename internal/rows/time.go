@@ -20,7 +20,7 @@ func (c *Converter) Instant(v Value) (time.Time, error) {
 	case hasOffset:
 		return t, nil
 	case c.Zone == nil:
-		return t, Reject("the time has no offset; set the time-zone of the format. For dates alone, take that of the windows, or UTC")
+		return t, Reject("a date or a time without an offset needs the time-zone of the format; set the one that the windows have, or UTC")
 	}
 	return inZone(t, c.Zone)
 }

@@ -35,7 +35,8 @@ func (f *Format) Extension() string { return ".parquet" }
 // ValidateSink returns an error unless the columns can be written.
 func (f *Format) ValidateSink() error {
 	if f.Columns == nil {
-		return errors.New(`property columns is required to write Parquet, for example "id BIGINT NOT NULL, amount DECIMAL(12, 2)"`)
+		return errors.New(`property columns is required to write Parquet, for example "id BIGINT NOT NULL, amount DECIMAL(12, 2)"; ` +
+			"give the format such a text, or the type of the rows (in Go, WithColumns(format.ColumnsOf[T]()))")
 	}
 	_, err := f.NewWriter(io.Discard)
 	return err

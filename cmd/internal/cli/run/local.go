@@ -76,7 +76,9 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 	if settled {
 		return err
 	}
-	a.Note("%s has an unfinished job: the same command continues it, and --fresh starts from scratch. For other commands, start its node with `holdfast cluster start --dir %[1]s`", dir)
+	a.Note("%s has an unfinished job: the same command continues it. A corrected program does not change output that is already waiting: "+
+		"for that, delete the job's output, and start from scratch with --fresh. "+
+		"For other commands, start its node with `holdfast cluster start --dir %[1]s`", dir)
 	return cmp.Or(err, interrupted, error(exit.Errorf(exit.Failure, "a sink has not written all of its output%s", problem)))
 }
 
