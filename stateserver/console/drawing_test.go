@@ -78,7 +78,7 @@ func TestHistory_ChartsKeepAShortPeakAndShowGaps(t *testing.T) {
 func TestHistory_ACrashLoopIsOneMarkAboveTheCharts(t *testing.T) {
 	h := &holdfastv1.ReadHistoryResponse{StepMs: 5000}
 	for step := range int64(721) {
-		h.Samples = append(h.Samples, &sample{TimeMs: step * 5000, Restarts: uint64(max(step-359, 0))})
+		h.Samples = append(h.Samples, &sample{TimeMs: step * 5000, Restarts: uint64(max(step-359, 0)), RecordsRead: new(int64(9))})
 		if step > 688 { // the timeline has only the newest events
 			h.Events = append(h.Events, &holdfastv1.JobEvent{TimeMs: step * 5000, Kind: holdfastv1.JobEventKind_JOB_EVENT_KIND_FAILURE},
 				&holdfastv1.JobEvent{TimeMs: step * 5000, Kind: holdfastv1.JobEventKind_JOB_EVENT_KIND_RESTART})
@@ -86,6 +86,9 @@ func TestHistory_ACrashLoopIsOneMarkAboveTheCharts(t *testing.T) {
 	}
 	h.Events = append(h.Events, &holdfastv1.JobEvent{TimeMs: 3_600_000, Kind: holdfastv1.JobEventKind_JOB_EVENT_KIND_RELEASE})
 	c := historyCharts(h)[0]
+	if c.Summary != "Records read a second: 0 at the end" {
+		t.Errorf("the first chart says %q", c.Summary)
+	}
 	if len(c.Events) != 1 || len(c.Troubles) != 1 {
 		t.Fatalf("%d lines and %d bars, want a line for the release and a bar for the crash loop", len(c.Events), len(c.Troubles))
 	}

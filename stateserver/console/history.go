@@ -26,12 +26,21 @@ var figures = []struct {
 	format func(float64) string
 	value  func(before, s *sample) *float64
 }{
-	{"Records read a second", short, func(_, s *sample) *float64 { return s.RecordsPerSecond }},
+	{"Records read a second", short, readRate},
 	{"Lag in records", short, func(_, s *sample) *float64 { return scaled(s.Lag, 1) }},
 	{"Records dropped", short, func(before, s *sample) *float64 { return new(float64(s.Dropped - min(before.Dropped, s.Dropped))) }},
 	{"Event time lag in seconds", short, func(_, s *sample) *float64 { return scaled(s.EventTimeLagMs, 1000) }},
 	{"Busiest subtask", share, func(_, s *sample) *float64 { return scaled(s.BusyMsPerSecond, 10) }},
 	{"Highest back-pressure", share, func(_, s *sample) *float64 { return scaled(s.BackpressuredMsPerSecond, 10) }},
+}
+
+// readRate returns the records read a second. While no subtask reports a rate, as in a crash loop, a known count means that none
+// were read.
+func readRate(_, s *sample) *float64 {
+	if s.RecordsPerSecond == nil && s.RecordsRead != nil {
+		return new(0.0)
+	}
+	return s.RecordsPerSecond
 }
 
 func scaled[T integer](n *T, unit float64) *float64 {

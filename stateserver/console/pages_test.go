@@ -55,8 +55,17 @@ func TestPages_ShowTheLagAndTheSlotOfASource(t *testing.T) {
 }
 
 func TestPages_ShowWhatASinkGuarantees(t *testing.T) {
-	r := startRig(t)
-	r.want(r.get("/jobs/j"), http.StatusOK, "may lose records: "+odd)
+	r, job := startRig(t), oddJob()
+	for _, uid := range []string{"in-dead-letters", "in-own-dead-letters"} {
+		job.Spec.Operators = append(job.Spec.Operators, &holdfastv1.Operator{Uid: uid, Sink: &holdfastv1.SinkSpec{}, Inputs: []*holdfastv1.OperatorInput{{OperatorUid: "in"}}})
+		job.Guarantees = append(job.Guarantees, &holdfastv1.SinkGuarantee{OperatorUid: uid, Text: "may repeat records: the sink " + uid + " retries"})
+	}
+	r.set("JobService/Describe", &holdfastv1.DescribeResponse{Job: job})
+	d := r.get("/jobs/j")
+	r.want(d, http.StatusOK, "MAY LOSE RECORDS\n"+odd)
+	if n := strings.Count(d.text, "dead letters\nMAY REPEAT RECORDS\ntheir sink retries"); n != 1 {
+		t.Errorf("the dead letters have %d rows, want 1, in: %s", n, d.text)
+	}
 }
 
 func TestPages_BadAddressesGetASentence(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // `asks` reports whether a sink has lost its marker, so that the user must decide how to continue.
@@ -44,13 +45,27 @@ func guarantee(s *holdfastv1.SinkSpec) string {
 	return "no guarantee"
 }
 
-// guaranteeTable says what each sink guarantees from end to end.
+// guaranteeTable says what each sink guarantees from end to end. Sinks of dead letters that guarantee the same share one row.
 func (j *job) guaranteeTable() *table {
-	t := newTable("Guarantees", "", "Sink", "*Guarantee")
+	t := newTable("Guarantees", "", "Sink", "Guarantee", "*Details")
+	folded := map[string]bool{}
 	for _, g := range j.GetGuarantees() {
-		t.add(j.operatorLink(g.GetOperatorUid()), text(plain(g.GetText())))
+		uid, line := g.GetOperatorUid(), g.GetText()
+		sink := j.operatorLink(uid)
+		if jobview.IsDeadLetterSink(j.chains.Operator(uid)) {
+			sink, line = text("dead letters"), strings.ReplaceAll(line, "the sink "+uid, "their sink")
+			if folded[line] {
+				continue
+			}
+			folded[line] = true
+		}
+		verdict, details := line, ""
+		if i := strings.IndexAny(line, ":,"); i >= 0 {
+			verdict, details = line[:i], strings.TrimSpace(line[i+1:])
+		}
+		t.add(sink, badge(strings.ToUpper(verdict)), text(plain(details)))
 	}
-	return t
+	return t.compact()
 }
 
 func sinkStatus(s *holdfastv1.SinkDescription) cell {

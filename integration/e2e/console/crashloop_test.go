@@ -17,6 +17,7 @@ import (
 // fragile counts the values of each hour in a chain that forks, and fails on the value "broken". A value is its own time, in
 // seconds after 22:14.
 func (r *rig) fragile(env *holdfast.StreamExecutionEnvironment) {
+	env.SetRestartStrategy(holdfast.FixedDelayRestart(1000, 2*time.Second))
 	type result = holdfast.WindowResult[string, int64]
 	times := holdfast.ForBoundedOutOfOrderness[string](0).WithTimestampAssigner(func(s string, _ int64) int64 {
 		seconds, _ := strconv.ParseInt(s, 10, 64) // "broken" gets no further

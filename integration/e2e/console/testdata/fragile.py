@@ -20,6 +20,7 @@ def read(record: Any) -> str:
 
 env = holdfast.StreamExecutionEnvironment.get_execution_environment()
 env.enable_checkpointing(1000)
+env.set_restart_strategy(holdfast.RestartStrategies.fixed_delay_restart(1000, 2000))
 words = env.from_source(holdfast.KafkaSource("other", kafka), read, uid="other")
 words.key_by(lambda word: word).map(check, uid="check").sink_to(holdfast.KafkaSink("echoes", kafka), uid="echoes")
 env.execute("python")
