@@ -34,7 +34,7 @@ func backfill(env *holdfast.StreamExecutionEnvironment, uid string, records, ste
 }
 
 // BenchmarkGoJoins_ThreeKeys shows that the time for a record does not depend on how much its key holds. Both sizes are far above what
-// a join holds in memory. Run it with -benchtime=1x; the as-of join alone takes five minutes.
+// a join holds in memory. Run it with -benchtime=1x; it takes about 20 minutes.
 func BenchmarkGoJoins_ThreeKeys(b *testing.B) {
 	type (
 		stream = *holdfast.DataStream[backfilled]

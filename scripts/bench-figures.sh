@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bench-figures.sh [NAME...] - measures the raw results in docs/figures again (all, or those named), one after the other.
-# Two hours on two quiet cores; `make figures` then writes the pages. flink, connectors, avro and avro-nodes need FLINK_LIB.
+# Two hours on two quiet cores; `make figures` then writes the pages. Those that compare with Flink need FLINK_LIB.
 # They and python pass on the flags in NEXMARK_ARGS.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -13,10 +13,11 @@ declare -A commands=(
   [failover]='bin/holdfast bench failover --kills 30'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover jobs publish publish-half recovery flink python connectors avro avro-nodes large-state)
+order=(failover jobs publish publish-half recovery flink flink-workers python connectors avro avro-nodes large-state)
 # The groups of integration/nexmark/README.md that are published. Pathway takes minutes for sessions.
 declare -A groups=(
   [flink]='flink,go,java/headline/2000000'
+  [flink-workers]='flink,go,java/join:2:workers/2000000'
   [avro-nodes]='go,flink/avro-nodes/4000000'
   [python]='python,quix,bytewax,pathway/join,table/300000 python,quix,bytewax/sessions/300000'
 )
