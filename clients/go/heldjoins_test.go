@@ -237,6 +237,54 @@ func TestHeldJoins_AsOfEmitsInTheOrderOfTime(t *testing.T) {
 	}
 }
 
+// A key with thousands of open windows holds new slices that belong before most others.
+func TestHeldJoins_WindowsOfABackfillAgreeWithABatchQuery(t *testing.T) {
+	const size, windows = 10, 5000
+	r := rand.New(rand.NewPCG(3, 3))
+	j := startHeldJoin(t, false, func(left keyedTicks, right *holdfast.DataStream[tick]) *holdfast.DataStream[string] {
+		tumbling := holdfast.TumblingEventTimeWindows(size * time.Millisecond)
+		return holdfast.WindowJoin(left, holdfast.KeyBy(right, keyOfTick), "join", tumbling, holdfast.InnerJoin(pairOfTicks))
+	})
+	j.send(leftEdge, tick{})
+	j.send(rightEdge, tick{})
+	j.watermark(size - 1) // reading the values for the first time after a cut would wait for an acknowledgement
+	inWindow, id, now := map[int64]*[2][]tick{}, int64(0), int64(size-1)
+	for step := range 24 {
+		var batch []tick
+		for range 400 {
+			id++
+			v := tick{At: now + 1 + r.Int64N(size*windows-now), ID: id}
+			if inWindow[v.At/size] == nil {
+				inWindow[v.At/size] = new([2][]tick)
+			}
+			inWindow[v.At/size][step%2] = append(inWindow[v.At/size][step%2], v)
+			batch = append(batch, v)
+		}
+		j.send(uint32(leftEdge+step%2), batch...)
+		switch step {
+		case 11:
+			j.cut()
+			const sliceBytes = 16
+			if !slices.ContainsFunc(j.flushed, func(value string) bool { return len(value) == sliceBytes*len(inWindow) }) {
+				t.Errorf("the cut has no list of all %d slices", len(inWindow))
+			}
+		case 15, 19:
+			now += size * windows / 10
+			j.watermark(now)
+		}
+	}
+	j.watermark(math.MaxInt64)
+	want := []string{"0+0"}
+	for _, sides := range inWindow {
+		for _, l := range sides[0] {
+			for _, right := range sides[1] {
+				want = append(want, fmt.Sprint(l.ID, "+", right.ID))
+			}
+		}
+	}
+	j.await(want...)
+}
+
 func joinedNumbers(numbers ...any) string {
 	return strings.ReplaceAll(fmt.Sprint(numbers...), " ", ",")
 }

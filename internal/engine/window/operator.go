@@ -85,7 +85,9 @@ func (w *operator[K, T, V, OUT]) Open(op *chain.Operator) (err error) {
 	default:
 		var aligned *Aligned
 		if aligned, err = a.aligned(); err == nil {
-			w.kind = &slicedWindows[T, V]{openWindows: w.open, windows: aligned}
+			sliced := &slicedWindows[T, V]{openWindows: w.open, windows: aligned}
+			sliced.openHeldSlices()
+			w.kind = sliced
 		}
 	}
 	return err

@@ -107,7 +107,7 @@ func (f PartFormat) seek(b []byte, start int64) int {
 	low, high := 0, len(b)/numberSlice
 	for low < high {
 		middle := int(uint(low+high) >> 1)
-		if int64(binary.LittleEndian.Uint64(b[middle*numberSlice:]))>>1 < start {
+		if startOf(b[middle*numberSlice:]) < start {
 			low = middle + 1
 		} else {
 			high = middle
@@ -118,6 +118,9 @@ func (f PartFormat) seek(b []byte, start int64) int {
 
 // numberSlice is the size of a slice whose accumulator is a number.
 const numberSlice = 2 * NumberBytes
+
+// startOf returns the start of the first part in b.
+func startOf(b []byte) int64 { return int64(binary.LittleEndian.Uint64(b)) >> 1 }
 
 // `find` returns the offset of a slice's accumulator in b, or a negative number if there is none. It finds only unchanged parts
 // with numeric accumulators.
@@ -142,6 +145,8 @@ type StoredParts struct {
 	replaced []Window
 	// `before` and `after` are the numbers of bytes around the parts that were loaded, which Save leaves unchanged.
 	before, after int
+	// `apart` is nil unless new slices may be held outside the state.
+	apart *heldSlices
 	// The following buffers are reused.
 	parts         []Part
 	held, scratch []byte
@@ -153,6 +158,7 @@ func (o *StoredParts) Load() ([]Part, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.apart.merge(e)
 	held, _ := e.Value()
 	o.before, o.after = 0, 0
 	return o.decode(held)
@@ -165,6 +171,7 @@ func (o *StoredParts) loadSlices(from, through int64) ([]Part, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.apart.merge(e)
 	held, _ := e.Value()
 	begin := o.Format.seek(held, from)
 	after := held[begin+o.Format.seek(held[begin:], Later(through, 1)):]

@@ -38,6 +38,10 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	from, through := slice.Start, slice.Start
 	if slice.Fires(reached) { // its windows may emit results
 		from, through = math.MinInt64, last.MaxTime()
+	} else if s.apart != nil {
+		if added, err := s.addToHeld(v, at, slice.Start, last); added || err != nil {
+			return true, err
+		}
 	}
 	parts, err := s.loadRange(from, through)
 	if err != nil {
