@@ -140,9 +140,7 @@ export function each<T>(items: Iterable<T> | AsyncIterable<T>, f: (item: T) => P
 
 /** Returns all steps connected to `ends`, and the Work of each step. Each step comes after its inputs. */
 export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Step[]; works: (Work | undefined)[] } {
-  const found = new Set(ends)
-  for (const vertex of found) for (const neighbour of vertex.neighbours.concat(vertex.fold ?? [])) found.add(neighbour)
-  const all = [...found].sort((a, b) => a.order - b.order)
+  const all = connectedTo(ends)
   const keeping = all.filter((vertex) => vertex.keeps)
   const kept = uidsOf(keeping.map(({ step }) => step))
   const uids = new Set(kept)
@@ -163,6 +161,13 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
     return work && { ...work, uid, functions, policy: step.onRecordError, jobPolicy: ofJob }
   })
   return { steps, works }
+}
+
+/** Returns the vertices that are connected to any of the given ones, in the order in which they were made. */
+export function connectedTo(ends: Vertex[]): Vertex[] {
+  const found = new Set(ends)
+  for (const vertex of found) for (const neighbour of vertex.neighbours.concat(vertex.fold ?? [])) found.add(neighbour)
+  return [...found].sort((a, b) => a.order - b.order)
 }
 
 /** Reserves a name and returns it. If the name is taken, a numeric suffix is added. */

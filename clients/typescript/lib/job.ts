@@ -1,7 +1,7 @@
 import type { Codec } from "./columns.js"
 import { propertiesOf } from "./formats.js"
 import { Plan } from "./generated/simple.js"
-import { compile, type Vertex } from "./graph.js"
+import { compile, connectedTo, type Vertex } from "./graph.js"
 import type { Work } from "./instance.js"
 import type { RecordErrorAction } from "./options.js"
 import { retryOf } from "./policies.js"
@@ -44,19 +44,33 @@ export interface Job {
   readonly works: readonly (Work | undefined)[]
 }
 
+/** The sinks that no job has taken so far. */
+const unused = new Set<Vertex>()
+
+/** Returns a warning for each sink that the program has made, but left out of its jobs. Each is reported once. */
+export function sinksLeftOut(): string[] {
+  const names = [...unused].map(({ step }) => step.uid || "without a uid")
+  unused.clear()
+  return names.map(
+    (name) =>
+      `the sink ${name} writes nothing, because it is not connected to the job; name it too: sink.job(options, otherSink)`,
+  )
+}
+
 /** The end of a stream. */
 export class Sink {
-  constructor(readonly vertex: Vertex) {}
+  constructor(readonly vertex: Vertex) {
+    unused.add(vertex)
+  }
 
   /**
    * Creates a job from everything connected to this sink, including other sinks. `others` adds parts that are not connected.
    */
   job(options: JobOptions, ...others: Sink[]): Job {
     const { name, checkpointInterval, maxParallelism, onRecordError } = options
-    const { steps, works } = compile(
-      [this, ...others].map((sink) => sink.vertex),
-      onRecordError,
-    )
+    const ends = [this, ...others].map((sink) => sink.vertex)
+    const { steps, works } = compile(ends, onRecordError)
+    for (const vertex of connectedTo(ends)) unused.delete(vertex)
     const ms = (time?: number) => (time === undefined ? undefined : `${time} ms`)
     const [{ action, deadLetters, deadLetterRows } = {}, retry] = [recordErrors(onRecordError), retryOf(onRecordError)]
     const own = {

@@ -19,7 +19,7 @@ import {
   RunResponse,
 } from "./generated/simple.js"
 import { Instance, type Work } from "./instance.js"
-import type { Job } from "./job.js"
+import { type Job, sinksLeftOut } from "./job.js"
 import { type Logger, tee } from "./probe.js"
 import { checkSize } from "./reply.js"
 
@@ -162,11 +162,12 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
 export async function main(job: Job, options: Omit<RunOptions, "signal"> = {}): Promise<void> {
   const stopped = new AbortController()
   const stop = () => stopped.abort()
+  const { logger = stderr } = options
+  for (const warning of sinksLeftOut()) logger.warn(warning)
   process.once("SIGTERM", stop).once("SIGINT", stop)
   try {
     await run(job, { ...options, signal: stopped.signal })
   } catch (error) {
-    const { logger = stderr } = options
     logger.error((error as HoldfastError).message)
     process.exit((error as HoldfastError).exitStatus)
   } finally {

@@ -4,7 +4,7 @@ import { once } from "node:events"
 import { createServer } from "node:http2"
 import type { AddressInfo } from "node:net"
 import { type TestContext, test } from "node:test"
-import { fromValues, run } from "holdfast"
+import { fromValues, jsonLines, main, run } from "holdfast"
 import { type DeepPartial, RunResponse } from "../dist/generated/simple.js"
 
 const job = fromValues(["a"]).print().job({ name: "test" })
@@ -57,4 +57,15 @@ test("a setting that cannot work is final", async (t) => {
   const refused = { reason: "INVALID_SETTING", exitStatus: 78, message: /HOLDFAST_TLS_KEY_FILE is missing/ }
   await assert.rejects(run(job, { env: { ...env, HOLDFAST_TLS_CERT_FILE: "cert" } }), refused)
   await assert.rejects(run(job, { env: { ...env, HOLDFAST_READY_ADDRESS: "nowhere" } }), /READY_ADDRESS .* but is "nowhere"/)
+})
+
+test("main warns of a sink that is not connected to the job", async (t) => {
+  const { log, options } = await node(t, Buffer.concat([{}, { end: { jobStatus: "FINISHED" } }].map(frame)))
+  const [first, second] = [fromValues([{ n: 1 }], { uid: "a" }), fromValues([{ n: 2 }], { uid: "b" })]
+  first.toFiles({ path: "a", format: jsonLines(), uid: "connected" })
+  second.toFiles({ path: "b", format: jsonLines(), uid: "apart" })
+  await main(first.print().job({ name: "test" }), options)
+  const warnings = log.filter((line) => line.includes("writes nothing"))
+  assert.equal(warnings.length, 1)
+  assert.match(warnings[0] ?? "", /^warn the sink apart /)
 })
