@@ -42,7 +42,8 @@ func inZone(local time.Time, zone *time.Location) (time.Time, error) {
 	}
 	switch fitsFirst, fitsSecond := offset(first) == before, offset(second) == after; {
 	case fitsFirst == fitsSecond:
-		return local, Reject("the time occurs twice or never in %s, because the clocks change; add an offset", zone)
+		return local, Reject("the time occurs twice or never in %s, because the clocks change; add an offset, or use the zone UTC for the format and the windows "+
+			"if the data ignores daylight saving time", zone)
 	case fitsFirst:
 		return first, nil
 	}

@@ -5,11 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
+
+// extendsUID returns the operator whose uid, with one more word after a hyphen, is the given uid. Steps that the engine adds have such uids.
+func (g *Graph) extendsUID(uid string) string {
+	base := uid[:max(strings.LastIndexByte(uid, '-'), 0)]
+	if slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.UID == base }) {
+		return base
+	}
+	return ""
+}
 
 // CheckGraph returns the mistakes in the graph's structure. Some of the errors may be nil.
 func (g *Graph) CheckGraph() []error {
@@ -22,6 +32,8 @@ func (g *Graph) CheckGraph() []error {
 		switch {
 		case n.UID == "":
 			problems = append(problems, fmt.Errorf("the operator %q needs a uid", n.Name))
+		case seen[n.UID] && g.extendsUID(n.UID) != "":
+			problems = append(problems, fmt.Errorf("two operators have the uid %q; give each its own. Holdfast may use this uid for a step of %q", n.UID, g.extendsUID(n.UID)))
 		case seen[n.UID]:
 			problems = append(problems, fmt.Errorf("two operators have the uid %q; give each its own", n.UID))
 		}

@@ -93,7 +93,7 @@ func codecOf[T any](op *chain.Operator, d Spec[T], rereads bool) (statecodec.Cod
 	}
 	c, err := statecodec.Versioned(d.Version, d.Migrations)
 	return statecodec.Watch(statecodec.Cached(c, rereads), func(lost string) {
-		op.Log.Warn(fmt.Sprintf("state %q%s; encoding/json keeps exported fields of concrete types (`json:\"-\"` on a field says that it is not to be kept)", d.Name, lost))
+		op.Log.Warn(fmt.Sprintf("state %q%s; results will be wrong unless it is exported and has a concrete type (`json:\"-\"` on a field says that it is not to be kept)", d.Name, lost))
 	}), err
 }
 

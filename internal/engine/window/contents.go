@@ -81,7 +81,7 @@ func (a *Aggregated[T, ACC, OUT]) Open(op *chain.Operator) (string, error) {
 		}
 	}
 	var err error
-	a.codec, err = state.CodecOf[ACC](op, "of its windows", 0, nil)
+	a.codec, err = state.CodecOf[ACC](op, "windows", 0, nil)
 	return a.codec.Name, err
 }
 
@@ -188,7 +188,7 @@ type Reduced[T any] struct {
 // Open implements Contents.
 func (r *Reduced[T]) Open(op *chain.Operator) (string, error) {
 	var err error
-	r.codec, err = state.CodecOf[T](op, "of its windows", 0, nil)
+	r.codec, err = state.CodecOf[T](op, "windows", 0, nil)
 	return r.codec.Name, err
 }
 

@@ -13,9 +13,10 @@ func TestJSON_WarnsOfAFieldThatNoObjectHas(t *testing.T) {
 		`{"id":1,"home_score":2}`:                            `no field "home_goals", but they have ["home_score"]`,
 		"[\n{\n\"id\": 1,\n\"homeGaols\": 2\n}\n]":           `["homeGaols"]`,
 		`{"id":1,"home_score":2}` + "\n" + `{"HomeGoals":1}`: "",
+		`{"number":1,"home_goals":2}`:                        `no field "id", but they have ["number"]`,
 		`{"id":1,"remark":"none"}`:                           "",
 	} {
-		r, err := source(t, "json&columns=id INT, home_goals INT").NewReader(file([]byte(data)), nil)
+		r, err := source(t, "json&columns=id INT NOT NULL, home_goals INT").NewReader(file([]byte(data)), nil)
 		require.NoError(t, err)
 		if _, got := r.(rows.Warner).Warning(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: got the warning %q, want %q", data, got, want)

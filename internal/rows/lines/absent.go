@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// mostNamesCompared limits the names among which a misspelled field is looked for.
-const mostNamesCompared = 256
+// mostNamesCompared limits the names among which a misspelled field is looked for, and mostNamesShown those in a warning.
+const mostNamesCompared, mostNamesShown = 256, 8
 
-// absentField returns a warning if no object in the next 128 KiB has one of the fields, while some have a name like it. An optional
-// field that is misspelled would otherwise be null in every row, without a word.
+// absentField returns a warning if no object in the next 128 KiB has one of the fields, while some have another name. For a field that
+// may be null, that name must be like the field's. A misspelled field would otherwise be empty in every row, without a word.
 func (r *jsonReader) absentField(fields rows.Columns) (kind, text string) {
 	var others []string
 	found := make([]bool, len(fields))
@@ -26,8 +26,12 @@ func (r *jsonReader) absentField(fields rows.Columns) (kind, text string) {
 	}
 	for i, field := range fields {
 		given := slices.ContainsFunc(r.constants, func(c rows.Constant) bool { return rows.Fold(c.Name) == rows.Fold(field.Name) })
-		if alike := rows.Alike(field.Name, others); !found[i] && !given && len(alike) > 0 {
-			return "absent-field", fmt.Sprintf("the first objects have no field %q, but they have %.200q; if you mean one of those, correct the name", field.Name, alike)
+		alike := rows.Alike(field.Name, others)
+		if len(alike) == 0 && field.Type.NotNull {
+			alike = others[:min(len(others), mostNamesShown)]
+		}
+		if !found[i] && !given && len(alike) > 0 {
+			return "absent-field", fmt.Sprintf("the first objects have no field %q, but they have %.40q; if you mean one of those, correct the name", field.Name, alike)
 		}
 	}
 	return "", ""
