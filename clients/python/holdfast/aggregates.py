@@ -60,13 +60,8 @@ class Sum(_Selected):
 
 
 def addend(value: Any) -> Any:
-    """Returns a value as a sum takes it. `+` would join texts, and would combine NumPy's booleans with `or`."""
-    kind = type(value)
-    if kind is int or kind is float:
-        return value
-    if kind is str:
-        raise TypeError("a sum needs numbers, but got a str; declare the field as a number, or convert it")
-    return int(value) if kind.__name__ in ("bool", "bool_") else value
+    """Returns a boolean as a number, and any other value as it is. `+` would combine NumPy's booleans with `or`."""
+    return int(value) if type(value).__name__ in ("bool", "bool_") else value
 
 
 class Min(_Selected):

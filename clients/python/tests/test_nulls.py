@@ -64,11 +64,6 @@ def test_a_sum_counts_true_as_one(flags):
     assert sum_of(flags) == [repr(in_sql("sum", flags))]
 
 
-def test_a_sum_refuses_text():
-    with pytest.raises(Exception, match="a sum needs numbers"):
-        sum_of(["1", "2"])
-
-
 def test_count_names_the_way_to_count_by_a_condition():
     with pytest.raises(hf.JobProgramError, match="use Sum"):
         hf.Count(bool)
