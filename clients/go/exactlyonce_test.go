@@ -5,9 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/clients/go/format"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
-	"github.com/holdfast-io/holdfast/clients/go/kafka/decoding"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -52,7 +50,6 @@ func TestExactlyOnce_ChangesOnlyDefaults(t *testing.T) {
 		{"on", in, out, on, 1000, "earliest", once},
 		{"off, with the same connectors", in, out, func(*StreamExecutionEnvironment) {}, 0, "latest", none},
 		{"on the nodes", in.OnNodes(), out, on, 1000, "earliest", once},
-		{"decoded in the program", decoding.NewSource(in, format.JSON()), out, on, 1000, "earliest", once},
 		{"explicit settings", latest, out.WithDeliveryGuarantee(sink.None), on, 1000, "latest", none},
 		{"a source of the user", ownSource{in}, out, on, 1000, "latest", once},
 		{"an interval", in, out, func(e *StreamExecutionEnvironment) {

@@ -139,5 +139,5 @@ test("a topic of JSON rows gets no columns from its row type", () => {
   const format = hf.jsonLines(User, { timeZone: "UTC" })
   const users = hf.fromKafka({ bootstrapServers: "unused", topics: "users", format })
   const [source] = users.print().job({ name: "test" }).plan.steps
-  assert.deepEqual(source?.kafkaSource?.properties, { format: "json", "time-zone": "UTC" })
+  assert.deepEqual(source?.kafkaSource?.properties, { "bootstrap.servers": "unused", format: "json", "time-zone": "UTC" })
 })
