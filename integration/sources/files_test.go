@@ -128,6 +128,9 @@ func TestFiles_AreTheTableOfAJoin(t *testing.T) {
 			holdfast.TableJoin(holdfast.KeyBy(r.orders(r.files("orders.csv")), customer), table, "join", sum).PrintTo(r.out)
 			r.start()
 			r.await("107")
+			if !strings.Contains(r.log.String(), "several rows with the key") {
+				t.Error("the log does not say that the table has replaced rows")
+			}
 		})
 	}
 }

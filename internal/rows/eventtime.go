@@ -69,10 +69,14 @@ func (c *Converter) EventTime(row []byte, property string) (int64, error) {
 		return ms, nil
 	}
 	t, err := c.Instant(v)
-	if err != nil {
-		return 0, InColumn(property, err)
+	if err == nil {
+		return t.UnixMilli(), nil
 	}
-	return t.UnixMilli(), nil
+	if _, _, isTime := parseTimestamp(c.bare(v)); !isTime && v.IsText() {
+		err = Reject("expected an instant such as 2026-03-29T01:30:00Z, got other text; a file may have other spellings, such as Jan 1 2000, " +
+			"if the field is declared as a date or a timestamp")
+	}
+	return 0, InColumn(property, err)
 }
 
 // noTimeColumn returns the error for a row that lacks a column of its event time.

@@ -29,6 +29,7 @@ func TestEventTime_FromSeveralColumns(t *testing.T) {
 		{"y,m,d", `{"y":2013,"m":null,"d":30}`, "expected the month as a whole number, got null"},
 		{"d,t,t", `{"d":"2013-01-01","t":"05:17"}`, "already give the whole time"},
 		{"date,tme", `{"date":"2013-01-01","time":"05:17"}`, "did you mean time?"},
+		{"d", `{"d":"Jan 1 2000"}`, "declared as a date or a timestamp"},
 		{"time_huor", `{"time_hour":1}`, "did you mean time_hour?"},
 	} {
 		ms, err := (&Converter{Zone: zone}).EventTime([]byte(c.row), c.property)

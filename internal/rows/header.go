@@ -141,6 +141,28 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 	return indexes, nil
 }
 
+// Absence is a Warner for a file that lacks an optional column. It is empty if there is nothing to warn of.
+type Absence string
+
+// Absence takes the result of Match. A column may be misnamed if the file lacks it while others of the file's columns are not read.
+func (s FileSettings) Absence(indexes []int, names []string) Absence {
+	absent := slices.Index(indexes, -1)
+	read := len(slices.DeleteFunc(slices.Clone(indexes), func(i int) bool { return i < 0 }))
+	if absent < 0 || read == len(names) || s.UnknownFields == "ignore" {
+		return ""
+	}
+	return Absence(fmt.Sprintf("the file has no column %q, so that field is null in every row; if you mean another of its columns, correct the name",
+		s.Columns[absent].Name))
+}
+
+// Warning implements Warner.
+func (a Absence) Warning() (kind, text string) {
+	if a == "" {
+		return "", ""
+	}
+	return "absent-field", string(a)
+}
+
 // errNoColumn returns the error for a missing column. The error quotes the names in the file's header only if most of those names
 // are declared columns. Otherwise the header may really be a data row, whose values must not be shown.
 func errNoColumn(column string, names, spare []string) error {

@@ -18,6 +18,7 @@ from .crossing import Crossing, Pickled, Typed, arrived
 from .descriptors import StateDescriptor
 from .elsewhere import leave
 from .errors import JobProgramError
+from .files import FileSource
 from .final import Final
 from .flow import is_provisional, plan
 from .functions import CoFlatMapFunction, CoMapFunction, CoProcessFunction, OutputTag, default_name, is_async, method
@@ -529,12 +530,13 @@ class KeyedStream(DataStream):
         selector = table._inputs[0].selector if isinstance(table, KeyedStream) else None
         row_type = row_type or table_row(table._type(), table._annotated(), function, selector is not None)
         value_type = self._stored_type() if as_of else self._type()  # a released job may have values that never had to wait
-        join = replace(join_of(function, how, (value_type, row_type), late_output), table_key=selector)
-        for given in table._inputs:
-            for source in source_nodes(given.node):
-                source.is_table = True
-                if hasattr(source.source, "as_table"):
-                    source.source = source.source.as_table()
+        sources = [source for given in table._inputs for source in source_nodes(given.node)]
+        from_files = all(isinstance(source.source, FileSource) for source in sources)
+        join = replace(join_of(function, how, (value_type, row_type), late_output), table_key=selector, from_files=from_files)
+        for source in sources:
+            source.is_table = True
+            if hasattr(source.source, "as_table"):
+                source.source = source.source.as_table()
         rows = table.key_by(selector, table._inputs[0].key_class) if selector else table.key_by(table_key)
         rows._inputs = [replace(given, table=True) for given in rows._inputs]
         both = ConnectedStreams(self._env, self, rows)

@@ -34,6 +34,7 @@ class Join:
     types: tuple[Any, Any]  # the types of the values, as for a state
     late: OutputTag | None = None
     table_key: Callable[[Any], Any] | None = None  # of a table with key_by
+    from_files: bool = False  # the table is read from files
 
     def row(self, update: Any) -> Any:
         """Returns the row that a value of a table has, or None for a deletion."""

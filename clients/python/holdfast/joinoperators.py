@@ -300,6 +300,8 @@ class TableJoin(Joining):
         if self._inputs.exist and not self._note_origin(self._label(2)):
             return
         row = applied(value, self._row.get(True)) if type(value) is Change else self._join.row(value)
+        if self._join.from_files and self._time.loading and row is not None:
+            self._note_repeated_key()
         self._row.put(True, row)
         if self._misses and row is not None and self._operator.held_key() in self._misses:
             self._note_row_after_value()
@@ -310,6 +312,13 @@ class TableJoin(Joining):
             self._misses.clear()
         self._misses.add(self._operator.held_key())
         return self._join.left
+
+    def _note_repeated_key(self) -> None:
+        if "repeated-key" not in self._tally.notices and self._row.get(True) is not None:
+            self._tally.notice("repeated-key", (
+                f"the table's files have several rows with the key {self._operator.current_key()!r:.60}. Unlike a join in SQL, a "
+                "table join keeps only the last of them. If you need them all, make the other stream the table"
+            ))
 
     def _note_row_after_value(self) -> None:
         if "row-after-value" not in self._tally.notices:

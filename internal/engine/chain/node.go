@@ -109,3 +109,17 @@ func (n *Node) AddBefore(to map[string]bool) {
 		in.From.AddBefore(to)
 	}
 }
+
+// TableIsFromFiles reports whether the operator has a table whose rows all come from files.
+func (n *Node) TableIsFromFiles() bool {
+	i := slices.IndexFunc(n.Inputs, func(in Edge) bool { return in.Table })
+	return i >= 0 && n.Inputs[i].From.isFromFiles()
+}
+
+func (n *Node) isFromFiles() bool {
+	if n.Source == nil {
+		return !slices.ContainsFunc(n.Inputs, func(in Edge) bool { return !in.From.isFromFiles() })
+	}
+	spec, err := n.Source.Connector.Spec()
+	return err == nil && spec.Connector == "filesystem"
+}

@@ -1,6 +1,7 @@
 package window
 
 import (
+	"fmt"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
@@ -33,6 +34,8 @@ type tableJoin[K, L, ROW, R, OUT any] struct {
 	row     *state.Map[bool, R]
 	inputs  *provisional.Inputs
 	misses  misses
+	// `unique` is set while each key is expected to have one row, as in a table from files.
+	unique bool
 }
 
 func (j *tableJoin[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
@@ -43,6 +46,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefiniti
 func (j *tableJoin[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) {
 	j.op, j.time = op, op.Timers()
 	j.op.BuiltIn, j.op.WaitsForTable = true, true
+	j.unique = op.Runtime != nil && op.Node.TableIsFromFiles()
 	if j.waiting, err = timelineOf[L](op, LeftState); err != nil {
 		return err
 	}
@@ -114,7 +118,23 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT])
 		return j.row.Remove(true)
 	}
 	j.misses.checkRow(j.op)
+	if j.unique && j.op.Time.WaitsForTable {
+		if err := j.noticeRepeatedKey(); err != nil {
+			return err
+		}
+	}
 	return j.row.Put(true, *v)
+}
+
+// noticeRepeatedKey warns the user if the current key has a row already. A batch query would have joined both rows.
+func (j *tableJoin[K, L, ROW, R, OUT]) noticeRepeatedKey() error {
+	repeated, err := j.row.Contains(true)
+	if repeated {
+		j.unique = false
+		j.op.Runtime.Notice(j.op.UID, "repeated-key", fmt.Sprintf("the table's files have several rows with the key %s. Unlike a join in SQL, a table "+
+			"join keeps only the last of them. If you need them all, make the other stream the table", slot.ShownValue(j.op.ShownKey(j.op.Key))))
+	}
+	return err
 }
 
 // rowForValue returns the row of the current key, and remembers if there is none.

@@ -17,6 +17,7 @@ import (
 )
 
 type reader struct {
+	rows.Absence
 	*textfile.Input
 	*splitter
 	format       *Format
@@ -181,6 +182,7 @@ func (r *reader) chooseColumns(names []string) error {
 	r.constants = r.constants.Without(names)
 	s.Columns = s.Columns.Without(r.constants.Names())
 	indexes, err := s.Match(names)
+	r.Absence = s.Absence(indexes, names)
 	for i, index := range indexes {
 		if c := s.Columns[i]; index >= 0 {
 			r.columns = append(r.columns, column{Column: c, index: index, label: rows.Label(c.Name), normalize: r.converter.Normalizer(&c.Type)})

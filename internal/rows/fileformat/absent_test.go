@@ -24,3 +24,22 @@ func TestJSON_WarnsOfAFieldThatNoObjectHas(t *testing.T) {
 		r.Close()
 	}
 }
+
+func TestColumns_WarnOfAnAbsentOneWhileOthersAreUnread(t *testing.T) {
+	for _, name := range []string{"csv", "parquet"} {
+		data := write(t, name+"&columns=year INT, temp INT", []string{`{"year":1,"temp":2}`})
+		for columns, want := range map[string]string{
+			"year INT, anomaly INT":                       "absent-field",
+			"year INT, anomaly INT&unknown-fields=ignore": "",
+			"year INT, temp INT, anomaly INT":             "",
+			"year INT":                                    "",
+		} {
+			r, err := source(t, name+"&columns="+columns).NewReader(file(data), nil)
+			require.NoError(t, err)
+			if got, _ := r.(rows.Warner).Warning(); got != want {
+				t.Errorf("%s with %s: got the warning %q, want %q", name, columns, got, want)
+			}
+			r.Close()
+		}
+	}
+}

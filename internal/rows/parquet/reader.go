@@ -11,6 +11,7 @@ import (
 )
 
 type reader struct {
+	rows.Absence
 	file      rows.File
 	converter rows.Converter
 	groups    []rowGroup // not yet started
@@ -149,6 +150,7 @@ func (r *reader) project(root *node, s rows.FileSettings) (members []member, err
 	}
 	s.Columns = s.Columns.Without(r.constants.Names())
 	indexes, err := s.Match(root.names())
+	r.Absence = s.Absence(indexes, root.names())
 	for i, index := range indexes {
 		if c := &s.Columns[i]; index >= 0 {
 			markText(root.children[index], &c.Type)

@@ -175,6 +175,14 @@ def test_file_is_the_table_of_a_join():
     assert sorted(collect(joined)) == [("a", "Ann"), ("b", None)]
 
 
+def test_a_repeated_key_of_a_table_is_noticed(caplog):
+    env = environment()
+    users = directory(users="id,name\na,Ann\na,Ada\n")
+    table = env.from_source(hf.FileSource(users, hf.Csv())).map(lambda row: (row["id"], row["name"]))
+    assert collect(env.from_collection(["a"]).key_by(str).join_table(table, lambda key, name: name)) == ["Ada"]
+    assert "several rows with the key 'a'" in caplog.text
+
+
 def test_upserts_and_deletes():
     env, table, at = environment(), unique(), datetime(1970, 1, 1, 2, tzinfo=timezone(timedelta(hours=1)))
     sql(f"CREATE TABLE {table} (id int PRIMARY KEY, n numeric DEFAULT 5, data bytea, at timestamptz, x float)")
