@@ -18,7 +18,8 @@ class SiteTest(unittest.TestCase):
     def test_details_become_tabs(self) -> None:
         page = "<details open><summary>Python</summary>\n\nRun:\n\n```bash\np\n```\n\n</details>\n"
         page += "<details><summary>Go</summary>\n\ng\n\n</details>\n\nThen.\n"
-        self.assertEqual(stage.convert(page), '=== "Python"\n\n    Run:\n\n    ```bash\n    p\n    ```\n\n=== "Go"\n\n    g\n\nThen.\n')
+        tabs = '=== "Python"\n\n    Run:\n\n    ```bash\n    p\n    ```\n\n=== "Go"\n\n    g\n\nThen.\n'
+        self.assertEqual(stage.convert(page), tabs)
 
     def test_other_blocks_stay(self) -> None:
         for page in "```go\na\n```\n\n```go\nb\n```\n", "```go\na\n```\n\nOr:\n\n```ts\nb\n```\n":
