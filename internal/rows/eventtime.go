@@ -54,7 +54,7 @@ func CheckTimeColumns(columns []string) error {
 }
 
 // EventTime returns the time of a row in ms since 1970. `property` names one column with an Instant or a number of ms, or several
-// columns with the parts of a local time.
+// columns with the parts of a local time. A column named year is such a part even if it is alone.
 func (c *Converter) EventTime(row []byte, property string) (int64, error) {
 	v, err := Field(row, property)
 	switch {
@@ -65,8 +65,11 @@ func (c *Converter) EventTime(row []byte, property string) (int64, error) {
 	case v == nil:
 		return 0, noTimeColumn(row, property)
 	}
-	if ms, ok := smallInt(c.bare(v)); ok {
-		return ms, nil
+	if n, ok := smallInt(c.bare(v)); ok {
+		if year := &timeParts[0]; n <= year.most && n >= year.least && Fold(property) == year.name {
+			return c.combinedTime(row, property)
+		}
+		return n, nil
 	}
 	t, err := c.Instant(v)
 	if err == nil {

@@ -30,6 +30,8 @@ func TestEventTime_FromSeveralColumns(t *testing.T) {
 		{"d,t,t", `{"d":"2013-01-01","t":"05:17"}`, "already give the whole time"},
 		{"date,tme", `{"date":"2013-01-01","time":"05:17"}`, "did you mean time?"},
 		{"d", `{"d":"Jan 1 2000"}`, "declared as a date or a timestamp"},
+		{"Year", `{"Year":2013}`, "2013-01-01T05:00:00Z"},
+		{"ms", `{"ms":2013}`, "1970-01-01T00:00:02.013Z"},
 		{"time_huor", `{"time_hour":1}`, "did you mean time_hour?"},
 	} {
 		ms, err := (&Converter{Zone: zone}).EventTime([]byte(c.row), c.property)

@@ -3,6 +3,7 @@ package lines
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
@@ -40,19 +41,33 @@ func (r *jsonReader) absentField(fields rows.Columns) (kind, text string) {
 // namesIn returns the names of the fields of the complete objects in a text, each name once.
 func namesIn(text []byte) (names []string) {
 	seen := map[string]bool{}
-	for len(names) < mostNamesCompared {
-		text = bytes.TrimLeft(text, " \t\r\n,[]")
-		n := elementLength(text)
-		if n == 0 {
-			return names
+	for field := range fieldsIn(text) {
+		if !seen[string(field.Name)] {
+			seen[string(field.Name)] = true
+			names = append(names, string(field.Name))
 		}
-		for s := rows.Fields(text[:n]); s.Next(); {
-			if !seen[string(s.Name)] {
-				seen[string(s.Name)] = true
-				names = append(names, string(s.Name))
-			}
+		if len(names) > mostNamesCompared {
+			return nil // the names are data, as in a map
 		}
-		text = text[n:]
 	}
-	return nil // the names are data, as in a map
+	return names
+}
+
+// fieldsIn yields the fields of the complete objects in a text.
+func fieldsIn(text []byte) iter.Seq[*rows.Scanner] {
+	return func(yield func(*rows.Scanner) bool) {
+		for {
+			text = bytes.TrimLeft(text, " \t\r\n,[]")
+			n := elementLength(text)
+			if n == 0 {
+				return
+			}
+			for s := rows.Fields(text[:n]); s.Next(); {
+				if !yield(&s) {
+					return
+				}
+			}
+			text = text[n:]
+		}
+	}
 }

@@ -101,6 +101,10 @@ func (r *jsonReader) Next() ([]byte, error) {
 		if len(text) == 0 {
 			continue
 		}
+		if r.spellings.always && text[0] == '{' {
+			row, err := r.convertRespelled(text)
+			return r.Result(record, row, err)
+		}
 		row, err := r.convert(text)
 		if err != nil {
 			row, err = r.convertRespelled(text)

@@ -34,15 +34,38 @@ type spellings struct {
 	indexes    map[string]int // the indexes of columns, by the names in the file
 	dateOrders map[string]string
 	converter  rows.Converter
+	// `always` is set if only the program knows the types, so that no failed conversion shows which records need respelling.
+	always bool
 }
 
 // spellingsOf infers each column's date order from the start of a file.
 func (j *JSON) spellingsOf(start []byte) spellings {
 	s := spellings{DateSettings: j.Read.DateSettings, columns: j.Columns, dateOrders: map[string]string{}, indexes: map[string]int{}}
-	start = start[:min(len(start), textfile.HeadSize)]
-	if !slices.ContainsFunc(j.Columns, func(c rows.Column) bool { return c.Type.Kind.Temporal() }) || !hasDayOrMonthFirst(start) {
+	if j.Columns == nil {
+		s.columns = slices.DeleteFunc(slices.Clone(j.RowType), func(c rows.Column) bool { return !c.Type.Kind.Temporal() })
+	}
+	if !slices.ContainsFunc(s.columns, func(c rows.Column) bool { return c.Type.Kind.Temporal() }) {
 		return s
 	}
+	start = start[:min(len(start), textfile.HeadSize)]
+	if hasDayOrMonthFirst(start) {
+		s.learnDateOrders(start)
+	}
+	s.always = j.Columns == nil && s.changeAny(start)
+	return s
+}
+
+// changeAny reports whether the text has a date that would be respelled.
+func (s *spellings) changeAny(text []byte) bool {
+	for field := range fieldsIn(text) {
+		if v, err := s.value(s.columnOf(field.Name), field.Value); err == nil && v.IsText() && !bytes.Equal(v, field.Value) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *spellings) learnDateOrders(start []byte) {
 	texts := map[string][]string{}
 	for field := range textFields(start) {
 		if c := s.columnOf(field.Name); c != nil && c.Type.Kind.Temporal() {
@@ -53,7 +76,6 @@ func (j *JSON) spellingsOf(start []byte) spellings {
 	for name, all := range texts {
 		s.dateOrders[name] = textfile.DateOrderOf(all)
 	}
-	return s
 }
 
 // hasDayOrMonthFirst reports whether any string in the text begins like 1/2/2026. Most files have none, and need no closer look.

@@ -43,3 +43,17 @@ func TestColumns_WarnOfAnAbsentOneWhileOthersAreUnread(t *testing.T) {
 		}
 	}
 }
+
+func TestJSON_RespellsTheDatesOfAProgramsType(t *testing.T) {
+	for data, want := range map[string]string{
+		`{"Release Date":"Jun 12 1998","n":"NA"}`:                              `{"release_date":"1998-06-12","n":"NA"}`,
+		`{"release_date":"25/06/1998"}` + "\n" + `{"release_date":"1/2/1999"}`: `{"release_date":"1998-06-25"} {"release_date":"1999-02-01"}`,
+		`{"release_date": "1998-06-12"}`:                                       `{"release_date": "1998-06-12"}`,
+	} {
+		f := source(t, "json")
+		require.NoError(t, SetRowType(f, "release_date DATE, n INT"))
+		if got := strings.Join(read(f, []byte(data), 1), " "); got != want {
+			t.Errorf("%s: got %s, want %s", data, got, want)
+		}
+	}
+}
