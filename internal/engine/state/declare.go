@@ -92,6 +92,12 @@ func codecOf[T any](op *chain.Operator, d Spec[T], rereads bool) (statecodec.Cod
 		}
 	}
 	c, err := statecodec.Versioned(d.Version, d.Migrations)
+	if op.BuiltIn { // the program has declared no state, so a tag says nothing about state
+		return statecodec.WatchAll(statecodec.Cached(c, rereads), func(lost string) {
+			op.Log.Warn(fmt.Sprintf("operator %q stores its values as JSON%s; results that need it will be wrong unless it is exported, has a concrete "+
+				"type, and is not tagged `json:\"-\"`", op.UID, lost))
+		}), err
+	}
 	return statecodec.Watch(statecodec.Cached(c, rereads), func(lost string) {
 		op.Log.Warn(fmt.Sprintf("state %q%s; results will be wrong unless it is exported and has a concrete type (`json:\"-\"` on a field says that it is not to be kept)", d.Name, lost))
 	}), err

@@ -14,6 +14,15 @@ const watched = 100
 // Watch returns a codec that calls the function `tell` once if encoding/json loses a part of a value, such as an unexported field.
 // The codec checks only the first values that it encodes.
 func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
+	return watchWith(c, comparison{}, tell)
+}
+
+// WatchAll is like Watch, but also counts fields that are tagged `json:"-"` as lost.
+func WatchAll[T any](c Codec[T], tell func(lost string)) Codec[T] {
+	return watchWith(c, comparison{exact: true}, tell)
+}
+
+func watchWith[T any](c Codec[T], compare comparison, tell func(lost string)) Codec[T] {
 	if c.Name != "json" || len(c.Migrates) > 0 {
 		return c
 	}
@@ -29,7 +38,7 @@ func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 			return out, err
 		}
 		// Compare a copy of v. Taking &v would make v escape to the heap in every call, even after the checks have ended.
-		if what := (comparison{}).lost(reflect.ValueOf(new(v)).Elem(), reflect.ValueOf(&back).Elem()); what != "" {
+		if what := compare.lost(reflect.ValueOf(new(v)).Elem(), reflect.ValueOf(&back).Elem()); what != "" {
 			left = 0
 			tell(what)
 		}

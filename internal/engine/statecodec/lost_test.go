@@ -86,6 +86,22 @@ func TestWatch_TellsWhatIsLost(t *testing.T) {
 	told("a number", watch(7), "")
 }
 
+func TestWatchAll_AlsoTellsOfATaggedField(t *testing.T) {
+	type total struct {
+		Sum  int64
+		Most int64 `json:"-"`
+	}
+	c, err := New[total]()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := ""
+	_, err = WatchAll(c, func(lost string) { got = lost }).Encode(nil, total{1, 2})
+	if want := ": the field Most of statecodec.total comes back empty"; err != nil || got != want {
+		t.Errorf("it tells %q, %v, want %q", got, err, want)
+	}
+}
+
 // watch encodes a value twice: it is told once.
 func watch[T any](v T) func(tell func(string)) error {
 	return func(tell func(string)) error {
