@@ -25,6 +25,12 @@ func (c *Converter) Instant(v Value) (time.Time, error) {
 	return inZone(t, c.Zone)
 }
 
+// HasOffset reports whether a text is a time in ISO 8601 with an offset.
+func HasOffset(text []byte) bool {
+	_, hasOffset, ok := parseTimestamp(text)
+	return ok && hasOffset
+}
+
 // offsetAt returns the offset of a zone at an instant.
 func offsetAt(t time.Time, zone *time.Location) time.Duration {
 	_, seconds := t.In(zone).Zone()

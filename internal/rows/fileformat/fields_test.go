@@ -57,3 +57,12 @@ func TestJSON_RespellsTheDatesOfAProgramsType(t *testing.T) {
 		}
 	}
 }
+
+func TestJSON_GivesTheLocalTimesOfAProgramsTypeTheirZone(t *testing.T) {
+	f := source(t, "json&time-zone=Europe/Berlin")
+	require.NoError(t, SetRowType(f, "at TIMESTAMP_LTZ(6)"))
+	got := strings.Join(read(f, []byte(`{"at":"2009-06-01"}`+"\n"+`{"at":"2009-06-01T12:00:00+09:00"}`), 1), " ")
+	if want := `{"at":"2009-05-31T22:00:00Z"} {"at":"2009-06-01T12:00:00+09:00"}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -42,6 +42,7 @@ type spellings struct {
 func (j *JSON) spellingsOf(start []byte) spellings {
 	s := spellings{DateSettings: j.Read.DateSettings, columns: j.Columns, dateOrders: map[string]string{}, indexes: map[string]int{}}
 	if j.Columns == nil {
+		s.converter.Zone = j.Zone // no later step gives local times their zone
 		s.columns = slices.DeleteFunc(slices.Clone(j.RowType), func(c rows.Column) bool { return !c.Type.Kind.Temporal() })
 	}
 	if !slices.ContainsFunc(s.columns, func(c rows.Column) bool { return c.Type.Kind.Temporal() }) {
@@ -161,6 +162,9 @@ func (s *spellings) value(c *rows.Column, v rows.Value) (rows.Value, error) {
 		return rows.Value("null"), nil
 	case kind.Temporal():
 		iso, err := s.ISO(string(bytes.TrimSpace(text)), kind, s.dateOrders[c.Name])
+		if err == nil && s.converter.Zone != nil && kind == rows.Instant && !c.Type.OptionalZone && !rows.HasOffset([]byte(iso)) {
+			return s.converter.Normalizer(&c.Type)(nil, rows.Quote(iso))
+		}
 		return rows.Quote(iso), err
 	}
 	return v, nil
