@@ -24,6 +24,7 @@ var publicFields = map[protoreflect.Name]string{
 	"OperatorStateDescriptor": "name type map_key_type",
 	"MigratedType":            "type",
 	"SourceSpec":              "connector topics properties topic_pattern",
+	"SinkGuarantee":           "operator_uid text",
 	"SinkSpec":                "connector topics properties",
 	"SinkTraits":              "marker_property target_noun",
 	"CheckpointConfig":        "directory savepoint_directory",
