@@ -80,7 +80,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     }
 
     /** Like {@link #reduce(ReduceFunction, ProcessWindowFunction)}, with a function that receives no context. */
-    public <R> SingleOutputStreamOperator<R> reduce(ReduceFunction<T> reduce, WindowFunction<T, R, K, W> function) {
+    public <R> SingleOutputStreamOperator<R> reduceAndApply(ReduceFunction<T> reduce, WindowFunction<T, R, K, W> function) {
         return reduce(reduce, new Applied<>(function));
     }
 
