@@ -21,7 +21,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A join behind an exchange holds its newest values in memory. In these tests, a fake node hosts the join's subtask.
+// A join after an exchange holds its newest values in memory. In these tests, a fake node hosts the join's subtask.
 
 type tick struct {
 	Key, At, ID int64

@@ -29,7 +29,7 @@ func forJob[C any](g *Graph, connector C) C {
 	}
 	changed := c.ForExactlyOnce()
 	if reflect.TypeOf(changed) != reflect.TypeOf(connector) {
-		return connector // the method is that of an embedded connector, and has dropped the type around it
+		return connector // the method belongs to an embedded connector, so its result lacks the user's type
 	}
 	return changed
 }
