@@ -1,5 +1,6 @@
 import pathlib
 import sys
+import threading
 
 import pytest
 
@@ -9,6 +10,17 @@ sys.path.insert(0, str(CLIENT))
 from chains import Job  # noqa: E402
 from fakekafka import FakeKafka, build  # noqa: E402
 from host import Host, Operator  # noqa: E402
+
+
+@pytest.fixture(autouse=True)
+def no_job_outlives_its_test():
+    """A job that is left running would go on calling librdkafka and gRPC during later tests, and while Python exits."""
+    earlier = set(threading.enumerate())
+    yield
+    for thread in set(threading.enumerate()) - earlier:
+        if thread.name == "holdfast-report":  # one for each running job
+            thread.join(30)
+            assert not thread.is_alive(), "a job of this test is still running"
 
 
 @pytest.fixture(scope="session")

@@ -92,5 +92,6 @@ class FakeKafka:
         self.process.wait()
 
     def close(self):
+        self.admin = None  # destroys the client first, so that it does not handle a lost connection while it terminates
         self.process.kill()
         self.process.wait()

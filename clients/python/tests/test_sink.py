@@ -180,10 +180,11 @@ def test_output_of_a_program_that_stops_is_written(host, fake, monkeypatch):
     stream.assign(10, "in", checkpoints=False)
     stream.answer(a=0)
     flush = stream.expect("flush")  # without checkpoints, output waits until its changes are safe
-    running[0]._signal = signal.SIGTERM
+    running[0]._signals.number = signal.SIGTERM
     threading.Event().wait(0.5)
     stream.acknowledge(flush.seq)
     program.join(30)
+    assert not program.is_alive()
     assert [record.value() for record in broker.read("out")] == [b"a"]
 
 
