@@ -95,17 +95,10 @@ func TestRunLocal_StartsItsNodeAgain(t *testing.T) {
 func TestRunLocal_ABugAndAFreshStart(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "in.csv"), []byte("n\n1\n0\n"), 0o644))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Patience())
-	defer cancel()
 	run := func(result string, flags ...string) (output string, code int) {
 		program := "import holdfast as hf\ndef share(row):\n    return {'share': " + result + "}\nenv = hf.StreamExecutionEnvironment()\n" +
 			"env.from_source(hf.FileSource('in.csv', hf.Csv())).map(share).sink_to(hf.FileSink('out', hf.Csv()))\nenv.execute('shares')\n"
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "job.py"), []byte(program), 0o644))
-		job := python(t, "job.py")
-		cmd := exec.CommandContext(ctx, harness.Binary(t, "holdfast"), slices.Concat([]string{"run", "--local"}, flags, []string{"--", job.Path}, job.Args)...)
-		cmd.Dir, cmd.Env = dir, slices.Concat(os.Environ(), job.Env, []string{"HOLDFASTD=" + harness.Binary(t, "holdfastd"), "HOME=" + t.TempDir()})
-		out, _ := cmd.CombinedOutput() // the code tells
-		return string(out), cmd.ProcessState.ExitCode()
+		return runPythonLocally(t, dir, program, flags...)
 	}
 	out, code := run("1 / int(row['n'])")
 	if last := out[max(strings.LastIndex(out, "Traceback"), 0):]; code != 1 || !strings.Contains(last, `job.py", line 3, in share`) || strings.Contains(last, "/holdfast/task.py") {
@@ -118,4 +111,88 @@ func TestRunLocal_ABugAndAFreshStart(t *testing.T) {
 	if out, code := run("row['n']", "--fresh"); code != 0 || !strings.Contains(out, warning) {
 		t.Errorf("want a fresh start to warn, got %d:\n%s", code, out)
 	}
+}
+
+// copyProgram defines copy(name, out, pause), which copies in.csv in a job of its own, and sleeps for each row.
+const copyProgram = `import time
+import holdfast as hf
+
+def copy(name, out, pause=0.5):
+    env = hf.StreamExecutionEnvironment()
+    rows = env.from_source(hf.FileSource("in.csv", hf.Csv()), uid="in").map(lambda row: time.sleep(pause) or row)
+    rows.sink_to(hf.FileSink(out, hf.Csv()), uid=out)
+    env.execute(name)
+
+`
+
+// The end of its first job is not the end of a program.
+func TestRunLocal_WhatFollowsAFinishedJob(t *testing.T) {
+	for name, c := range map[string]struct {
+		program string
+		flags   []string
+		code    int
+		says    string
+		copies  int
+	}{
+		"a job that outlasts the timeout": {`copy("b", "second", 3)`, []string{"--exit-timeout", "3s"}, 0, "written since the job began: 2 to second", 2},
+		"a job of the same name":          {`copy("a", "second")`, nil, 5, "give each its own name", 1},
+		"an exception":                    {`1 / 0`, nil, 1, "exit code 1 after its job had finished", 1},
+		"other work":                      {`time.sleep(600)`, []string{"--exit-timeout", "1s"}, 0, "raise --exit-timeout", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			require.NoError(t, os.WriteFile(filepath.Join(dir, "in.csv"), []byte("n\n1\n2\n"), 0o644))
+			out, code := runPythonLocally(t, dir, copyProgram+`copy("a", "first")`+"\n"+c.program, c.flags...)
+			files, err := filepath.Glob(filepath.Join(dir, "*", "*.csv"))
+			require.NoError(t, err)
+			if code != c.code || !strings.Contains(out, c.says) || len(files) < c.copies {
+				t.Errorf("want the exit code %d, %d copies and %q; got %d, %q and:\n%s", c.code, c.copies, c.says, code, files, out)
+			}
+		})
+	}
+}
+
+// The last lines of a run count its records, and repeat the warnings about its results.
+func TestRunLocal_EndsWithASummary(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "in.csv"), []byte("day,cents\n2026-01-01,1\n2026-01-01,2\n"), 0o644))
+	out, code := runPythonLocally(t, dir, `from dataclasses import dataclass
+from datetime import timedelta
+import holdfast as hf
+
+@dataclass
+class Sale:
+    day: str
+    amount: int | None
+
+@hf.windowed(hf.TumblingEventTimeWindows.of(timedelta(days=1), time_zone="America/New_York"), count=hf.Count())
+def daily(key, window, count):
+    return {"count": count}
+
+env = hf.StreamExecutionEnvironment()
+sales = env.from_source(hf.FileSource("in.csv", hf.Csv(time_zone="UTC"), event_time="day"), Sale, uid="sales")
+sales.key_by(lambda sale: 1).process(daily, uid="daily").sink_to(hf.FileSink("out", hf.Csv()), uid="counts")
+env.execute("daily")
+`)
+	_, summary, _ := strings.Cut(out, "the job daily is FINISHED")
+	for _, want := range []string{"2 from sales", "1 to counts", `no column "amount"`, "America/New_York"} {
+		if code != 0 || !strings.Contains(summary, want) {
+			t.Fatalf("want the exit code 0 and %q at the end, got %d:\n%s", want, code, out)
+		}
+	}
+}
+
+// runPythonLocally runs the text of a program in dir.
+func runPythonLocally(t *testing.T, dir, program string, flags ...string) (output string, code int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Patience())
+	defer cancel()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "job.py"), []byte(program), 0o644))
+	job := python(t, "job.py")
+	args := slices.Concat([]string{"run", "--local"}, flags, []string{"--", job.Path}, job.Args)
+	cmd := exec.CommandContext(ctx, harness.Binary(t, "holdfast"), args...)
+	cmd.Dir = dir
+	cmd.Env = slices.Concat(os.Environ(), job.Env, []string{"HOLDFASTD=" + harness.Binary(t, "holdfastd"), "HOME=" + t.TempDir()})
+	out, _ := cmd.CombinedOutput() // the code tells
+	return string(out), cmd.ProcessState.ExitCode()
 }

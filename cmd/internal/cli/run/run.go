@@ -24,12 +24,15 @@ const (
 	runMinDelay = 200 * time.Millisecond
 	runMaxDelay = 5 * time.Second
 	runGrace    = 10 * time.Second
+	// runExitTimeout suffices because the processes learn from their state hosts that the job has ended.
+	runExitTimeout = 5 * time.Second
 )
 
 type runFlags struct {
 	parallelism, standby, giveUp int
 	job, logDir, restart         string
 	minDelay, maxDelay           time.Duration
+	exitTimeout                  time.Duration
 	restore                      restoreFlags
 	release                      releaseFlags
 	local                        bool
@@ -70,12 +73,17 @@ name with .log; every new process takes the next N. ` + "`holdfast logs`" + ` pr
 Ctrl-C or SIGTERM stops the processes, and kills them if they still run after ten seconds. A
 second signal kills them at once. The job then waits for another run; ` + "`holdfast stop`" + ` ends it with a savepoint.
 
+When a job has finished, the command prints how many records it has read and written, and its
+warnings. The program may then run another job under another name. If it neither does that
+nor exits within --exit-timeout, it is stopped.
+
 The command gives up if the program fails five times in a row before it has submitted a job. A
 process that exits with code 78 (EX_CONFIG) reports that the program cannot run as it is: the
 command then stops all processes and exits with code 5. The code is also 5 if a sink of a
 finished job has stopped. Otherwise the exit code is 0 if the job FINISHED and 1 if it FAILED
-or was CANCELED. With --local, it is also 1 as soon as the code of a bounded job has failed
-twice at the same place, or the private node has died for the fourth time.`,
+or was CANCELED, or if the program's only process failed afterwards. With --local, it is also
+1 as soon as the code of a bounded job has failed twice at the same place, or the private node
+has died for the fourth time.`,
 		Example: "  holdfast run --local -- python3 job.py\n  holdfast run -- ./my-program --topic input-topic\n  holdfast run -p 2 --standby 1 --job counts -- python3 counts.py\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab -n -- ./my-program   # holdfast stop wrote it\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab --take-over -- ./my-program   # its cluster is lost",
@@ -92,6 +100,7 @@ twice at the same place, or the private node has died for the fourth time.`,
 	flags.DurationVar(&f.minDelay, "restart-delay", runMinDelay, "delay before a restart; it doubles while failures follow each other quickly")
 	flags.DurationVar(&f.maxDelay, "restart-max-delay", runMaxDelay, "longest pause")
 	flags.IntVar(&f.giveUp, "restart-attempts", 0, "give up after a process has exited this many `times` in a row, each within 10 s of its start; 0: no limit")
+	flags.DurationVar(&f.exitTimeout, "exit-timeout", runExitTimeout, "how long the program may run after its job has ended, to exit or to submit its next job")
 	flags.BoolVar(&f.local, "local", false, "run the job on a private node, without a cluster")
 	core.DataRootFlag(cmd, &f.dataRoots)
 	f.restore.register(cmd)
@@ -141,6 +150,8 @@ func (f *runFlags) check() error {
 		return exit.Errorf(exit.Usage, "-p must be at least 1, or auto, got %d", f.parallelism)
 	case len(f.dataRoots) > 0 && !f.local:
 		return exit.Errorf(exit.Usage, "--data-root needs --local; on a cluster, set connector.allowed-roots on the nodes")
+	case f.exitTimeout < 0:
+		return exit.Errorf(exit.Usage, "--exit-timeout must be 0 or more, got %s", f.exitTimeout)
 	case f.standby < 0:
 		return exit.Errorf(exit.Usage, "--standby must be 0 or more, got %d", f.standby)
 	case f.restart != "on-failure" && f.restart != "never":
@@ -176,7 +187,7 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 		return err
 	}
 	defer c.Close()
-	r := &runner{app: a, cluster: c, jobName: f.job, events: a.Stdout, fresh: f.release.fresh}
+	r := &runner{app: a, cluster: c, jobName: f.job, events: a.Stdout, fresh: f.release.fresh, exitTimeout: f.exitTimeout}
 	if f.local {
 		r.localSince = time.Now()
 	}

@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
-	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
@@ -24,9 +22,6 @@ import (
 const (
 	// jobPoll is the polling interval for the job's status.
 	jobPoll = 500 * time.Millisecond
-	// leaveLimit is how long to wait for the processes to exit by themselves once their job has ended. The processes learn from
-	// their state hosts that the job has ended.
-	leaveLimit = 5 * time.Second
 	// overLimit is the timeout for checking the job before a restart. lookLimit is the timeout for checking the job before a
 	// process's exit is printed.
 	overLimit = 2 * time.Second
@@ -55,12 +50,22 @@ type runner struct {
 	localSince time.Time
 	// `fresh` is set if the run asks for a fresh start.
 	fresh bool
+	// exitTimeout is how long the processes may take to exit by themselves once their job has ended.
+	exitTimeout time.Duration
 
 	mu    sync.Mutex
 	jobID string
 	last  *holdfastv1.JobDescription
 	// `ended` is set once the run has seen the job end.
 	ended bool
+	// `earlier` holds the jobs that the program has finished before it submitted the current one.
+	earlier []*holdfastv1.JobDescription
+	// `starts` counts the processes that were started.
+	starts int
+	// `overstayed` is set if the run stops processes that have outlived their job.
+	overstayed bool
+	// lateExit is how the program failed after its job had ended, if it did.
+	lateExit *procs.Exit
 	// gaveUp is set if the program failed immediately after starting. `refused` is set if the program reported that its job is
 	// permanently refused.
 	gaveUp, refused bool
@@ -107,33 +112,32 @@ func (r *runner) run(ctx context.Context) error {
 	watched := make(chan struct{})
 	bug.Go(func() {
 		defer close(watched)
+		defer stop()
 		r.watch(work)
 	})
-	select {
-	case err := <-done:
-		stop()
-		<-watched
-		return r.outcome(ctx, err)
-	case <-watched:
-	}
-	// The job has ended, or a signal arrived. If the job has ended, the processes know that too, and get time to exit cleanly.
-	if ctx.Err() == nil {
-		select {
-		case err := <-done:
-			return r.outcome(ctx, err)
-		case <-ctx.Done():
-		case <-time.After(leaveLimit):
-		}
-	}
+	err := <-done
 	stop()
-	return r.outcome(ctx, <-done)
+	<-watched
+	return r.outcome(ctx, err)
 }
 
-// `watch` blocks until the job ends or ctx is done.
+// `watch` blocks until ctx is done, or the processes have had their time to exit after the end of the job. During that time, the
+// program may submit another job.
 func (r *runner) watch(ctx context.Context) {
+	lastLive := time.Now()
 	for jobs.Pause(ctx, jobPoll) == nil {
 		r.checkFresh()
-		if r.knowsJob(ctx) && r.look(ctx) {
+		if r.knowsJob(ctx) {
+			r.look(ctx)
+		}
+		r.mu.Lock()
+		if !r.ended {
+			lastLive = time.Now()
+		}
+		overstayed := r.ended && time.Since(lastLive) > r.exitTimeout+jobPoll
+		r.overstayed = overstayed
+		r.mu.Unlock()
+		if overstayed {
 			return
 		}
 	}
@@ -173,8 +177,14 @@ func (r *runner) look(ctx context.Context) bool {
 			return false
 		}
 	}
+	if r.moveOn(ctx, job) {
+		return r.look(ctx)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.hasLeft(job.GetSummary().GetName()) { // a concurrent call has moved on
+		return r.ended
+	}
 	r.jobID, r.last, r.ended = id, job, jobs.Ended(job.GetSummary().GetStatus()) && !stillWriting(job)
 	if r.journal != nil {
 		_ = r.journal.Job(id, job.GetSummary().GetName()) // `holdfast logs` then knows the run by its processes
@@ -187,6 +197,37 @@ func (r *runner) look(ctx context.Context) bool {
 		}
 	}
 	return r.ended
+}
+
+// moveOn makes the run follow the job that its program has submitted after a finished one. It reports whether there is such a job.
+func (r *runner) moveOn(ctx context.Context, job *holdfastv1.JobDescription) bool {
+	if job.GetSummary().GetStatus() != holdfastv1.JobStatus_JOB_STATUS_FINISHED || stillWriting(job) {
+		return false
+	}
+	list, err := jobs.List(ctx, r.cluster)
+	if err != nil {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	name := job.GetSummary().GetName()
+	if r.hasLeft(name) {
+		return true
+	}
+	for _, j := range list {
+		if j.GetSubmissionId() == r.submission && j.GetName() != name && !r.hasLeft(j.GetName()) {
+			r.earlier = append(r.earlier, job)
+			r.jobID = j.GetJobId()
+			r.ended = false
+			return true
+		}
+	}
+	return false
+}
+
+// hasLeft reports whether the run has moved on from the job with this name. The caller holds mu.
+func (r *runner) hasLeft(name string) bool {
+	return slices.ContainsFunc(r.earlier, func(j *holdfastv1.JobDescription) bool { return j.GetSummary().GetName() == name })
 }
 
 // stillWriting reports whether a finished job has unpublished output that only its running program can publish. This is possible
@@ -302,64 +343,6 @@ func (r *runner) warn(job *holdfastv1.JobDescription) {
 	}
 }
 
-// outcome returns the result of the run, based on the job if it is known, and otherwise on the processes.
-func (r *runner) outcome(ctx context.Context, err error) error {
-	if ctx.Err() == nil {
-		look, cancel := context.WithTimeout(ctx, leaveLimit)
-		defer cancel()
-		r.look(look)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	switch {
-	case ctx.Err() != nil:
-		if r.last != nil && !r.ended {
-			r.app.Note("%s", whatStays(r.last.GetSummary()))
-		}
-		return context.Canceled
-	case r.failure != nil && !r.ended:
-		if stack := ownFrames(r.failure.GetMetadata()["stack"]); stack != "" {
-			fmt.Fprintf(r.app.Stderr, "\n%s\n\n", stack)
-		}
-		return exit.Errorf(exit.Failure, "the program has failed twice at the same place: %s", r.failure.GetMessage())
-	case r.refused && !r.ended:
-		return exit.Errorf(exit.Refused, "the program ended with exit code %d: it is not started again, because it would fail again; the end of its log says why", refusedCode)
-	case r.gaveUp:
-		return asFailure(supervise.ErrGaveUp)
-	case !r.ended:
-		return asFailure(err)
-	}
-	return r.jobOutcome(ctx, r.last)
-}
-
-// whatStays describes what happens to a job whose run was interrupted.
-func whatStays(job *holdfastv1.JobSummary) string {
-	if job.GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
-		return fmt.Sprintf("the job %s stays SUSPENDED, with its state", job.GetName())
-	}
-	return fmt.Sprintf("the job %[1]s continues when its program runs again; `holdfast stop %[1]s` ends it with a savepoint", job.GetName())
-}
-
-func (r *runner) jobOutcome(ctx context.Context, job *holdfastv1.JobDescription) error {
-	summary := job.GetSummary()
-	if summary.GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED {
-		r.line(runLine{Event: "finished", Job: summary.GetName()}, "the job %s is FINISHED", summary.GetName())
-		return r.awaitKafka(ctx, job)
-	}
-	message := fmt.Sprintf("the job %s is %s", summary.GetName(), view.StatusName(summary.GetStatus()))
-	if reason := view.ErrorOf(job.GetReason()); reason != nil {
-		message += ": " + reason.String()
-	}
-	return exit.Errorf(exit.Failure, "%s", message)
-}
-
-func asFailure(err error) error {
-	if err == nil || errors.Is(err, context.Canceled) {
-		return nil
-	}
-	return exit.Errorf(exit.Failure, "%w", err)
-}
-
 // runLine is one line of `run -o json`.
 type runLine struct {
 	Time      string `json:"time"`
@@ -391,6 +374,9 @@ func (r *runner) event(e supervise.Event) {
 	v := runLine{Event: string(e.Kind), Process: &p.Slot, Pid: p.Pid, ProcessID: p.ProcessID, Out: p.Out, Log: p.Log}
 	switch e.Kind {
 	case supervise.Started:
+		r.mu.Lock()
+		r.starts++
+		r.mu.Unlock()
 		r.watchFresh(p.Log)
 		if r.journal != nil {
 			if err := r.journal.Started(p); err != nil {
@@ -409,12 +395,13 @@ func (r *runner) event(e supervise.Event) {
 			v.LastWords = procs.LastLine(p.Log)
 		}
 		if r.jobHasEnded() {
+			r.noteLateExit(e.Exit)
 			// Leave out the process's last line, which would sound like a failure.
 			r.line(v, "process %d (pid %d) ended with its job: %s; log %s", p.Slot+1, p.Pid, e.Exit, p.Log)
 			return
 		}
 		words := ""
-		if v.LastWords != "" {
+		if v.LastWords != "" && r.localSince.IsZero() { // a local run has printed the log already
 			words = ": " + v.LastWords
 		}
 		r.line(v, "process %d (pid %d) %s: %s; log %s%s", p.Slot+1, p.Pid, s.Red("ended"), e.Exit, p.Log, words)
