@@ -17,7 +17,7 @@ from ._proto import error_pb2 as errors
 from ._proto import operator_pb2 as pb
 from .checkpoint import Checkpoints, is_safe
 from .divided import Pages
-from .errors import USER_CODE, Failure, StateError, TooLargeError
+from .errors import USER_CODE, Failure, StateError, TooLargeError, UnreadableError
 from .eventtime import TELL_EVERY, DueRequest, EventTime
 from .failures import failure, fitted
 from .headstart import HeadStart
@@ -209,6 +209,8 @@ class Attempt:
             if self.task.tolerance is not None:
                 report.error.reason = errors.ERROR_REASON_USER_CODE  # the original reason could suspend the job
         trace = report.error.metadata.get("stack", "").rstrip()
+        if isinstance(error, UnreadableError):  # the input is at fault, so the stack would only bury the message
+            trace = ""
         self.log.error("%s failed: %s%s", self.name, report.error.message, trace and f"\n{trace}")
         if record is not None and not isinstance(error, Failure):
             self.task.samples.failed(report.error.metadata["operator"], record, error)

@@ -41,5 +41,9 @@ func Of(job *holdfastv1.JobDescription) string {
 	if total == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d %% (%.1f of %.1f MiB)", 100*read/total, float64(read)/(1<<20), float64(total)/(1<<20))
+	unit, size := "MiB", float64(1<<20)
+	if total < 1<<20 {
+		unit, size = "KiB", 1<<10
+	}
+	return fmt.Sprintf("%d %% (%.1f of %.1f %s)", 100*read/total, float64(read)/size, float64(total)/size, unit)
 }
