@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Feed is the source of operators: partitions of records whose content follows
@@ -230,6 +231,7 @@ func (f *Feed) CheckFinal(c *Cluster, job string, from map[uint32]int64) map[str
 	c.t.Helper()
 	want := RecordCounts(f.Seed, from, f.Heads(), f.Keys)
 	ref := StateRef{Job: job, Operator: OperatorUID, State: OperatorState}
+	c.WaitJob(job, "the submission", func(*holdfastv1.JobDescription) error { return nil })
 	var got map[string]int64
 	Until(c.t, fmt.Sprintf("job %q to have counted %d records", job, Sum(want)), func() error {
 		got = c.Counts(ref)

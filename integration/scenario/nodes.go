@@ -105,6 +105,8 @@ func AllNodesRestart(t *testing.T, c *harness.Cluster, times int) {
 	cfg := feed.Operator("counter")
 	cfg.CheckpointMs = 100
 	harness.StartOperator(t, cfg, c.Addresses())
+	c.WaitStatus("counter", holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	c.WaitCounted("counter", 50)
 	newest := uint64(0)
 	for range times {
 		with.WaitAcked(50)
