@@ -163,8 +163,7 @@ def flink() -> str:
     for system in "go", "java":
         columns[NAMES[system]] = quoted(rates(report, system))
         columns[f"{NAMES[system]} against Flink"] = quoted(against(report, system, "flink"), with_mean=True)
-    workers = f"The last row has [its own run](figures/flink-workers.json), at commit {result('flink-workers')['commit']}."
-    return f"{provenance('flink')} {workers}\n\n{by_row(columns)}"
+    return f"{provenance('flink')}\n\nThe last row has a run of its own. {provenance('flink-workers')}\n\n{by_row(columns)}"
 
 
 PYTHON_PEERS = "quix", "bytewax", "pathway"
