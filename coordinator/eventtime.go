@@ -345,6 +345,9 @@ const DataTimers = "$data-time"
 // ProvisionalInputs is the state in which an operator keeps the inputs that may still be withdrawn.
 const ProvisionalInputs = "provisional-inputs"
 
+// HeldValues is the state in which a busy join stores its newest values together.
+const HeldValues = "held-values"
+
 // WaitingForTimers is the state in which records wait for the event timers of a user's function.
 const WaitingForTimers = "waiting-for-timers"
 

@@ -1,6 +1,7 @@
 package holdfast_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -64,10 +65,11 @@ func cmpErr(errs ...error) error {
 
 // graph is a job that a test assigns by hand.
 type graph struct {
-	t    *testing.T
-	host *faketest.Host
-	out  syncBuffer
-	spec *holdfastv1.JobSpec
+	keyGroups uint32
+	t         *testing.T
+	host      *faketest.Host
+	out       syncBuffer
+	spec      *holdfastv1.JobSpec
 	// streams are those of the process that have nothing yet.
 	streams []*faketest.Stream
 	token   uint64
@@ -109,8 +111,9 @@ func (g *graph) assign(uid string, inputs, outputs []*holdfastv1.EdgeId) *fakete
 	s := g.streams[0]
 	g.streams = g.streams[1:]
 	g.token++
+	groups := cmp.Or(g.keyGroups, 128)
 	a := &holdfastv1.Assign{
-		FencingToken: g.token, Attempt: g.token, OperatorUid: uid, Parallelism: 2, MaxParallelism: 128, KeyGroupEnd: 128,
+		FencingToken: g.token, Attempt: g.token, OperatorUid: uid, Parallelism: 2, MaxParallelism: groups, KeyGroupEnd: groups,
 		CheckpointsEnabled: true, Inputs: inputs, Outputs: outputs, EventTime: g.timed, DataTime: g.timed,
 	}
 	if len(inputs) == 0 {

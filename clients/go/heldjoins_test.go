@@ -58,6 +58,7 @@ func startHeldJoin(t *testing.T, table bool, join func(left keyedTicks, right *h
 		holdfast.Filter(pairs, "shown", holdfast.FilterFunc[string](func(pair string) (bool, error) { return pair != "", nil })).PrintTo(&g.out)
 	})
 	j.timed = true
+	j.keyGroups = 4 // so that a cut packs 32 values
 	j.s = j.assign("join", slices.Concat(edgeTo(1, "left", "join", 0, hash), edgeTo(2, "right", "join", 1, hash)), nil)
 	return j
 }
@@ -146,6 +147,51 @@ func TestHeldJoins_OnlyWhatIsNeededAtACutReachesTheNode(t *testing.T) {
 			j.await("2+1", "3+1", "3+4")
 		} else {
 			j.await("2+1", "3+4")
+		}
+	}
+}
+
+// sendMany sends left values with the times and ids from `first` on, and returns the changes that the following barrier flushes.
+func (j *heldJoin) sendMany(first int64, count int, barrier *holdfastv1.Barrier) []string {
+	ticks := make([]tick, count)
+	for i := range ticks {
+		ticks[i] = tick{At: first + int64(i), ID: first + int64(i)}
+	}
+	j.send(leftEdge, ticks...)
+	j.flushed = nil
+	j.cuts++
+	barrier.FencingToken, barrier.CheckpointId = j.token, j.cuts
+	j.s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Barrier{Barrier: barrier}})
+	j.until(func(m *holdfastv1.OperatorMessage) bool { return m.GetCheckpointReady() != nil })
+	return j.flushed
+}
+
+func TestHeldJoins_ACutWritesManyValuesTogetherAndOnce(t *testing.T) {
+	j := heldAsOf(t, pairOfTicks)
+	for first := int64(1000); first < 4000; first += 1000 {
+		if changes := len(j.sendMany(first, 1000, &holdfastv1.Barrier{})); changes > 20 {
+			t.Errorf("1,000 values took %d changes", changes)
+		}
+		if !j.wasFlushed(first) || !j.wasFlushed(first+999) || j.wasFlushed(first-1) {
+			t.Errorf("the cut does not have exactly the values from %d on", first)
+		}
+	}
+}
+
+func TestHeldJoins_ValuesLeaveTheirPacks(t *testing.T) {
+	for name, c := range map[string]struct {
+		values  int
+		barrier *holdfastv1.Barrier
+	}{
+		"savepoint":   {100, &holdfastv1.Barrier{Kind: holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT}},
+		"handover":    {100, &holdfastv1.Barrier{Then: holdfastv1.BarrierThen_BARRIER_THEN_SUSPEND}},
+		"quiet input": {1, &holdfastv1.Barrier{}},
+	} {
+		j := heldAsOf(t, pairOfTicks)
+		j.sendMany(1000, 100, &holdfastv1.Barrier{})
+		changes := len(j.sendMany(2000, c.values, c.barrier))
+		if changes < 100+c.values || !j.wasFlushed(1000) {
+			t.Errorf("%s: %d changes, want a timer for each value, and the earlier values again", name, changes)
 		}
 	}
 }

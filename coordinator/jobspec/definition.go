@@ -40,14 +40,17 @@ func normalizeDefinitions(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// dropWithdrawals removes the settings that make a job withdraw provisional results and hold records back for timers.
+// dropWithdrawals removes the settings that make a job withdraw provisional results, hold records back for timers, and pack the
+// values of joins.
 func dropWithdrawals(s *holdfastv1.JobSpec) {
 	for _, o := range s.Operators {
 		if d := o.GetDefinition(); d != nil {
 			d.Withdraws, d.DataTimeLagMs = false, 0
 		}
 		if o != nil {
-			o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return d.GetName() == coordinator.WaitingForTimers })
+			o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool {
+				return d.GetName() == coordinator.WaitingForTimers || d.GetName() == coordinator.HeldValues && o.Definition != nil
+			})
 		}
 	}
 }

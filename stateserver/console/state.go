@@ -28,7 +28,7 @@ func ofState(tab string, fill func(*reader, *page) error) loader {
 			return err
 		}
 		i := slices.IndexFunc(states, func(s state) bool {
-			return s.id() == j.query("state") || j.query("state") == "" && !s.ServesTimers() && s.OperatorState == nil
+			return s.id() == j.query("state") || j.query("state") == "" && !s.Auxiliary() && s.OperatorState == nil
 		})
 		if i < 0 && j.query("state") != "" {
 			return refusal(http.StatusNotFound, "The job has no state “%s”.", plain(cut(j.query("state"), 300)))

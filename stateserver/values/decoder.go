@@ -71,10 +71,11 @@ func (d *Decoder) HasTimers() bool {
 	return d.Value.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS
 }
 
-// ServesTimers reports whether the state holds timers, or records that wait for timers. Such a state is shown only when requested
-// by name.
-func (d *Decoder) ServesTimers() bool {
-	return d.HasTimers() || d.Value.GetName() == coordinator.WaitingForTimers
+// Auxiliary reports whether the state holds timers, records that wait for timers, or the packs of a join. Such a state is shown only
+// when requested by name.
+func (d *Decoder) Auxiliary() bool {
+	name := d.Value.GetName()
+	return d.HasTimers() || name == coordinator.WaitingForTimers || name == coordinator.HeldValues && d.Operator.GetDefinition() != nil
 }
 
 // HasPlaces reports whether the keys are indexes into the subtasks' lists.

@@ -177,6 +177,7 @@ class Attempt:
             self.time = EventTime(task, self.poller, self.link, self.inbox, self.end_batch, self.slot.head_start)
             task.ask_due, task.ask_in_record, task.time.pause = self._ask_due, self._ask_due_in_record, self._pause
             self.checkpoints.tell_time, self.checkpoints.time_ended = self.time.tell, self.time.may_drain
+            task.time.check_restored()
 
     def progress(self) -> pb.SourceProgress:
         """Returns how far the source has been read. Called by the heartbeat thread."""

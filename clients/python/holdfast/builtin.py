@@ -34,6 +34,9 @@ class Builtin(Function):
         """
         raise NotImplementedError
 
+    def check_restored(self) -> None:
+        """Raises an error if the operator cannot continue from the state that the attempt starts with."""
+
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
         """Handles a timer of the current key. The domain is a TimeDomain or DATA_TIME."""
 

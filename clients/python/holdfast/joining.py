@@ -8,20 +8,25 @@ from collections.abc import Callable, Iterable
 from types import GeneratorType, NoneType
 from typing import Any
 
+from ._proto import error_pb2 as errors
+from ._proto import job_pb2 as job
+from ._proto import operator_pb2 as pb
 from .builtin import Builtin
 from .changes import row_in
 from .codec import same
-from .errors import USER_CODE, StateError
+from .errors import USER_CODE, Failure, StateError
 from .failures import Unit
 from .functions import OutputTag, RuntimeContext, default_name
 from .provisional import Input, Inputs, Results
 from .stamps import PLAIN, Label
+from .timers import DATA_TIME
 from .totals import moment
 from .windowstate import Values
 from .workingcopy import Entry
 
 LEFT_SIDE, RIGHT_SIDE = 0, 1  # the first byte of a provisional input
 NOT_ONE_VALUE = frozenset((NoneType, GeneratorType, tuple))  # a tuple may be meant for a side output
+PACKS, PACK_TIMERS = "held-values", "held:"  # a state and the prefix of its timers (docs/internals/protocol.md, 16.11)
 _STORED = struct.Struct(">BQ")
 
 
@@ -78,6 +83,22 @@ class Joining(Builtin):
 
     def _open_states(self, runtime_context: RuntimeContext) -> None:
         raise NotImplementedError
+
+    def _declare_packs(self) -> None:
+        """Declares the state in which the Go engine packs values, so that this join can take over from that engine."""
+        packs = job.StateDescriptor(name=PACKS, kind=job.STATE_KIND_MAP, type="bytes", map_key_type="string", only_if_restored=True)
+        self._operator.states.append(packs)
+
+    def check_restored(self) -> None:
+        operator, task = self._operator, self._task
+        if (operator.uid, PACKS) not in task.state_ids:
+            return
+        if any(name.startswith(PACK_TIMERS) for _, name, _ in task.time.stored_timers(operator, DATA_TIME)):
+            raise Failure(
+                f'the checkpoint has values of the join "{operator.uid}" in a form that Python does not read. Start the previous '
+                "version again and replace it while it runs, or start from a savepoint",
+                errors.ERROR_REASON_STATE_INCOMPATIBLE, pb.FAILURE_CLASS_USER,
+            )
 
     def _hold_all(self, side: Values, values: list[Any]) -> list[Any] | None:
         """Returns values in the form in which a side holds them, or None if storing one of the values could fail."""

@@ -55,6 +55,7 @@ class IntervalJoin(Joining):
         declare, (lower, upper) = runtime_context.get_map_state, self._bounds[0]
         self._kept = [Values(declare, type_, name) for type_, name in zip(self._join.types, SIDES)]
         self._alone = Values(declare, bool, "unmatched") if self._join.left else None  # the left values without a partner
+        self._declare_packs()
         self._strict = self._task is not None and self._task.strict
         self._step = 1 if self._join.left or self._strict else max((upper - lower) // STEPS, 1)
 
@@ -379,6 +380,7 @@ class TableJoinAsOf(Joining):
         self._rows = Values(declare, versions, RIGHT, optional=True)  # the versions of the row; a deletion has no row
         self._former_waiting = Values(former, value_type, "waiting")
         self._former_rows, self._former_deleted = Values(former, row_type, "rows"), Values(former, bool, "deleted")
+        self._declare_packs()
         self._has_former = any(values.exists() for values in (self._former_waiting, self._former_rows, self._former_deleted))
 
     def process_element1(self, value: Any) -> None:

@@ -326,6 +326,7 @@ class OperatorTime:
         self.sweep: Sweep | None = None  # fires many event timers at once
         self.series: Series | None = None
         self.waiting: Any = None  # the Waiting object of a user function with event timers
+        self.check_restored: Callable[[], None] | None = None  # of a window or a join
         self._builtin = False
         self._key_type: str | None = None  # the key type as timers name it, once a timer was set
         self._set_at_end: dict[Any, int] = {}  # by the keys
@@ -335,6 +336,7 @@ class OperatorTime:
         that state.
         """
         self._builtin, self.loading = True, function.waits_for_tables
+        self.check_restored = function.check_restored
         if data_timers is not None:
             self.timers[DATA_TIME] = Timers(DATA_TIME, DATA_TIME, data_timers, self._task.copy)
             self._lag = self._operator.flow.lag if self._task.withdraws else 0
@@ -555,6 +557,11 @@ class Timekeeper:
     def _revise(self, operator: Any, timers: Timers) -> None:
         if operator.time.reached > BEGIN_OF_TIME and (timers.waiting() or timers.next <= PENDING):
             self._fire(operator, timers, PENDING)
+
+    def check_restored(self) -> None:
+        """Lets each window and join check the state that the attempt starts with."""
+        for operator, _ in self._of(DATA_TIME):
+            operator.time.check_restored()
 
     def stored_timers(self, operator: Any, domain: Any) -> Iterator[tuple[int, str, Any]]:
         """Yields the time, the name and the key of each timer that the node stores for an operator. It may be called in the

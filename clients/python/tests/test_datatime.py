@@ -13,6 +13,7 @@ from timenode import CLOCK, COUNT, DATA, EVENT, SILENCE, WINDOWS, TimeNode
 
 import holdfast as hf
 from holdfast import through
+from holdfast._proto import error_pb2 as errors
 from holdfast._proto import operator_pb2 as pb
 from holdfast.origins import Origins
 from holdfast.splittimes import SplitTimes
@@ -120,6 +121,26 @@ def test_values_wait_for_the_table_in_every_attempt(run):
     assert running.results.empty()
     node.watermark(5000)
     running.put_out("new")
+
+
+@pytest.mark.parametrize("packed", [False, True])
+def test_a_join_refuses_values_that_the_go_engine_has_packed(run, packed):
+    def build(env, source, results):
+        left, right = (env.from_source(source, uid=uid).key_by(str) for uid in ("source", "other"))
+        left.interval_join(right).between(0, 10).process(lambda a, b: a + b, uid="meet").map(results.put)
+
+    running = run(build, "k")
+    edges = [edge(3, "meet", "source"), edge(4, "meet", "other", of=1)]
+    states = {"$event-time": EVENT, "$data-time": DATA, "left-values": COUNT, "right-values": SILENCE, "held-values": WINDOWS}
+    stream = running.assign("meet", inputs=edges, states=states, event_time=True, data_time=True, restored_checkpoint_id=1)
+    timer = b"\xff\xfeHFT\xcb\x2e\x91" + b"\xff" * 8 + b"\x00\x01k" + b"held:left-values:1:0:0"
+    node = TimeNode(stream, {DATA: {timer: b""} if packed else {}})
+    if packed:
+        error = node.wait("failed").error
+        assert error.reason == errors.ERROR_REASON_STATE_INCOMPATIBLE and "Start the previous version again" in error.message
+    else:
+        node.watermark(5000)
+        assert "failed" not in dict(node.seen)
 
 
 def test_totals_are_those_of_the_cut():

@@ -57,7 +57,7 @@ func (x *index) load() error {
 	if x.loaded {
 		return nil
 	}
-	err := x.op.Time.EachDataTimer(func(t workingcopy.Timer) {
+	err := x.op.Time.EachDataTimer(chain.BeginOfTime, func(t workingcopy.Timer) {
 		name, ours := strings.CutPrefix(chain.FiringOf(t, slot.DataTime).Timer.Name, inputTimers)
 		if origin, valid := parseOrigin(name); ours && valid {
 			x.note(origin, holder{t.Group, strings.Clone(t.Key()), t.Time()})

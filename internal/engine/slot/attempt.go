@@ -41,6 +41,8 @@ type attempt struct {
 	memory   memoryShare
 	holders  []Holder
 	barriers barriers
+	// `preparations` has the work that is left before the first record.
+	preparations []func() (more bool, err error)
 
 	// Input comes from the splits of a source, or on edges from other subtasks. `at` identifies the next record from the edges.
 	poller *poller
@@ -221,6 +223,9 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	})
 	defer a.slowTimer.Stop()
 	defer a.time.stopAlarm()
+	if err := a.prepare(); err != nil {
+		return err
+	}
 	return a.loop(ctx)
 }
 

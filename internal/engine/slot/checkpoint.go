@@ -66,7 +66,7 @@ func (a *attempt) cut(b *barrier) error {
 	if err := a.direct.write(); err != nil {
 		return err
 	}
-	if err := a.spill(); err != nil {
+	if err := a.storeHeld(b); err != nil {
 		return err
 	}
 	a.store.Seal()

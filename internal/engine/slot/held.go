@@ -3,6 +3,8 @@ package slot
 import (
 	"cmp"
 	"math"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // A Holder keeps values in memory that it would otherwise put into keyed state. Most of those values are used up before the next cut, and
@@ -12,6 +14,13 @@ type Holder interface {
 	Spill() error
 	// Bytes returns the size of the held values.
 	Bytes() int
+}
+
+// A Packer is a Holder that can keep its values across a cut.
+type Packer interface {
+	// Pack stores a copy of the held values in a form that the next attempt reads, and reports whether it has. Otherwise they must spill.
+	// It emits nothing, and fetches nothing.
+	Pack() (packed bool, err error)
 }
 
 // Due describes held values that become due in event time, as timers do.
@@ -42,13 +51,59 @@ func (rt *Runtime) MayHold(bytes int) bool {
 }
 
 // `spill` moves all held values into state.
-func (a *attempt) spill() error {
+func (a *attempt) spill() error { return a.eachHolder(Holder.Spill) }
+
+// storeHeld makes the held values part of a checkpoint. A savepoint, and the checkpoint with which a job ends, have them in the form that
+// all clients and tools read.
+func (a *attempt) storeHeld(b *barrier) error {
+	if b.endsJob() || b.GetKind() == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT {
+		return a.spill()
+	}
+	return a.eachHolder(func(h Holder) error {
+		if p, ok := h.(Packer); ok {
+			if packed, err := p.Pack(); packed || err != nil {
+				return err
+			}
+		}
+		return h.Spill()
+	})
+}
+
+func (a *attempt) eachHolder(call func(Holder) error) error {
 	for _, h := range a.holders {
 		a.userCode = true // a value may encode itself
-		err := h.Spill()
+		err := call(h)
 		a.userCode = false
 		if err = cmp.Or(a.stopped, err); err != nil {
 			return userFailure(err)
+		}
+	}
+	return nil
+}
+
+// AddPreparation registers work on the restored state, which comes before the first record, timer and cut. `step` is called until it
+// reports that nothing is left, and may keep no entry between its calls. Call AddPreparation while the task is being created.
+func (rt *Runtime) AddPreparation(step func() (more bool, err error)) {
+	rt.a.preparations = append(rt.a.preparations, step)
+}
+
+// `prepare` does the work that AddPreparation has registered.
+func (a *attempt) prepare() error {
+	for len(a.preparations) > 0 {
+		a.userCode = true // a value may decode itself
+		more, err := a.preparations[0]()
+		a.userCode = false
+		switch {
+		case a.stopped != nil:
+			return a.stopped
+		case err != nil:
+			return userFailure(err)
+		case !more:
+			a.preparations = a.preparations[1:]
+		}
+		a.pump()
+		if err := a.evict(); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -189,6 +189,11 @@ func (rt *Runtime) EventTime() bool { return rt.a.assign.GetEventTime() }
 // Partitions returns the number of partitions of a co-partitioned task's source.
 func (rt *Runtime) Partitions() uint32 { return rt.a.assign.GetMaxParallelism() }
 
+// KeyGroups returns the number of the subtask's own key groups.
+func (rt *Runtime) KeyGroups() uint32 {
+	return max(rt.a.assign.GetKeyGroupEnd()-rt.a.assign.GetKeyGroupStart(), 1)
+}
+
 // KeyHashes returns the hash functions against which a co-partitioned task checks its records. There are none if the user has
 // accepted the source's partitioning, or if the source names no hash.
 func (rt *Runtime) KeyHashes() []source.KeyHash {

@@ -154,15 +154,16 @@ func (o *Timed) dataTimeOf(w *holdfastv1.Watermark) int64 {
 	return max(data, math.MinInt64+o.Lag) - o.Lag
 }
 
-// EachDataTimer calls `visit` for each data-time timer on the host. EachDataTimer runs inside user code, and waits for the host.
-func (o *Timed) EachDataTimer(visit func(workingcopy.Timer)) error {
+// EachDataTimer calls `visit` for each data-time timer on the host, from the given time on. EachDataTimer runs inside user code, and
+// waits for the host.
+func (o *Timed) EachDataTimer(from int64, visit func(workingcopy.Timer)) error {
 	a := o.rt.a
 	if o.timers[DataTime] == nil {
 		return nil
 	}
 	a.userCode = false
 	defer func() { a.userCode = true }()
-	for scan := o.timers[DataTime].Scan(visit); !scan.Done(); {
+	for scan := o.timers[DataTime].Scan(from, visit); !scan.Done(); {
 		if err := a.inRecord(func(ctx context.Context) error { return a.await(ctx, &openGet{timers: scan}, a.waitInRecord) }); err != nil {
 			return err
 		}

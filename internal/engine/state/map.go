@@ -201,6 +201,15 @@ func (s *Map[K, V]) Whole() (workingcopy.Entry, error) {
 	return e, err
 }
 
+// Want adds the map of the current key to the next Get, unless the working copy has it.
+func (s *Map[K, V]) Want() error {
+	e, err := s.op.Entry(s.index)
+	if err == nil {
+		e.Want()
+	}
+	return err
+}
+
 // Encode appends a value as the map would store it.
 func (s *Map[K, V]) Encode(dst []byte, v V) ([]byte, error) {
 	dst, err := s.values.Encode(dst, v)

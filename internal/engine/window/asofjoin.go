@@ -61,9 +61,17 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 	if j.inputs, err = provisional.OpenInputs(op); err != nil {
 		return err
 	}
+	packs, err := openPacks(op)
+	if err != nil {
+		return err
+	}
+	unpackInto(packs, j.waiting, j.storeRestored)
 	// Results with stamps go through state. A round of the simple mode could not fire their timers in order.
 	if !j.inputs.Exist() && (op.Values == nil || !j.stamps.Stamps()) {
 		j.held = newHeldByTime(op, j.storeHeld, j.joinHeld)
+	}
+	if j.held != nil {
+		j.held.packIn(packs, j.waiting, func() place { return j.held.lastReleased })
 	}
 	return nil
 }
@@ -86,6 +94,14 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) hold(at int64, v *L, out *chain.Colle
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) storeHeld(at int64, v L) error {
 	_, before, err := j.waiting.appendAfter(at, 0, v)
 	if err != nil || before == at && at > j.time.CurrentWatermark() {
+		return err
+	}
+	return j.time.RegisterEventTimeTimer(at)
+}
+
+// storeRestored always sets the timer, because that of an earlier value with the same time may have fired before the cut.
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) storeRestored(at int64, v L) error {
+	if _, err := j.waiting.append(at, 0, v); err != nil {
 		return err
 	}
 	return j.time.RegisterEventTimeTimer(at)
@@ -277,6 +293,9 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) decodeList(stored []byte) (rowVersion
 
 // OnTimer handles a timer of the current key.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.Collector[OUT]) error {
+	if isPackTimer(timer) {
+		return nil
+	}
 	j.stamps.Begin()
 	withdrawn, _, err := j.inputs.OnTimer(timer)
 	switch {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// `held` keeps the newest values of one input of a join in memory, in the order of their arrival. They move into state only if they are
+// `held` keeps the newest values of one input of a join in memory, in the order of their arrival. They reach state only if they are
 // still needed at a cut. Values are numbered from 1.
 type held[V any] struct {
 	op *chain.Operator
@@ -23,6 +23,8 @@ type held[V any] struct {
 	spare       sync.Pool
 	// `bytes` is the total size of the values, and `overhead` is what each costs in addition to its record.
 	bytes, overhead int
+	// `packs` is nil if the values spill at each cut.
+	packs *packing[V]
 }
 
 type heldChunk[V any] struct {
@@ -121,6 +123,11 @@ func (h *held[V]) Bytes() int { return h.bytes }
 
 // Spill implements slot.Holder.
 func (h *held[V]) Spill() error {
+	if h.packs != nil {
+		if err := h.packs.drop(h.next); err != nil {
+			return err
+		}
+	}
 	if h.first == h.next {
 		return nil
 	}

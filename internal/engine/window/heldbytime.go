@@ -2,6 +2,7 @@ package window
 
 import (
 	"container/heap"
+	"math"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
@@ -14,6 +15,8 @@ type heldByTime[V any] struct {
 	runs runHeap
 	// `emit` processes a value that is due. It returns false if the value has to go through state instead.
 	emit func(at int64, v V) (bool, error)
+	// lastReleased is the place of the value that was released last. All values before it are released too.
+	lastReleased place
 	// `warmed` keeps the compiler from removing the reads in `warm`.
 	warmed uint32
 }
@@ -32,7 +35,7 @@ func newHeldByTime[V any](op *chain.Operator, store func(at int64, v V) error, e
 	if values == nil {
 		return nil
 	}
-	h := &heldByTime[V]{held: values, emit: emit}
+	h := &heldByTime[V]{held: values, emit: emit, lastReleased: place{released, math.MaxUint64}}
 	op.Runtime.AddHolder(h)
 	op.Held = h
 	return h
@@ -105,6 +108,7 @@ func (h *heldByTime[V]) warm(number uint64) {
 
 // `advance` removes the earliest value from its run.
 func (h *heldByTime[V]) advance(earliest *heldValue[V]) {
+	h.lastReleased = place{earliest.at, h.runs[0].number}
 	earliest.at = released
 	if earliest.link == 0 {
 		heap.Pop(&h.runs)

@@ -3,6 +3,7 @@ package window
 import (
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
@@ -91,20 +92,36 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 			j.rightKept += j.leftSpan
 		}
 	}
+	packs, err := openPacks(op)
+	if err != nil {
+		return err
+	}
+	unpackInto(packs, j.left.timeline, storeIn(j, &j.left, j.leftSpan))
+	unpackInto(packs, j.right.timeline, storeIn(j, &j.right, j.rightKept))
 	// Stamps and unmatched values refer to the numbers that values have in state.
 	if j.strict || j.inputs.Exist() || j.join.LeftOuter && j.stamps.Stamps() {
 		return nil
 	}
-	holdIn(j, &j.right, j.rightKept)
+	holdIn(j, &j.right, j.rightKept, packs)
 	if !j.join.LeftOuter {
-		holdIn(j, &j.left, j.leftSpan)
+		holdIn(j, &j.left, j.leftSpan, packs)
 	}
 	return nil
 }
 
 // holdIn lets one side hold its values in memory. `span` is how long after its timestamp a value is kept.
-func holdIn[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *joinSide[V], span int64) {
-	side.held = newHeld(j.op, func(at int64, v V) error {
+func holdIn[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *joinSide[V], span int64, packs *packStore) {
+	side.held = newHeld(j.op, storeIn(j, side, span))
+	if side.held == nil {
+		return
+	}
+	side.held.packIn(packs, side.timeline, func() place { return place{expiredThrough(j.time.DataTime(), span), math.MaxUint64} })
+	j.op.Runtime.AddHolder(side.held)
+}
+
+// storeIn returns a function that puts a held value of the current key into state, unless the value has expired.
+func storeIn[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *joinSide[V], span int64) func(at int64, v V) error {
+	return func(at int64, v V) error {
 		if at <= expiredThrough(j.time.DataTime(), span) {
 			return nil
 		}
@@ -113,9 +130,6 @@ func holdIn[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *joinSide[V
 			return err
 		}
 		return j.expireAfter(at, before, span)
-	})
-	if side.held != nil {
-		j.op.Runtime.AddHolder(side.held)
 	}
 }
 
@@ -393,6 +407,9 @@ func (j *intervalJoin[K, L, R, OUT]) takeBackRight(at int64, n uint64) error {
 
 // OnTimer removes withdrawn values, emits left values without a partner, and discards expired values.
 func (j *intervalJoin[K, L, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.Collector[OUT]) error {
+	if isPackTimer(timer) {
+		return nil
+	}
 	j.stamps.Begin()
 	withdrawn, _, err := j.inputs.OnTimer(timer)
 	if err == nil {

@@ -16,6 +16,7 @@ import (
 // A `timeline` stores the values of a key individually, as map entries. The values are ordered by timestamp, and then by number.
 type timeline[V any] struct {
 	op     *chain.Operator
+	name   string
 	values *state.Map[[]byte, V]
 	buffer []byte
 	// `found` is the buffer for the results of `near`.
@@ -24,7 +25,7 @@ type timeline[V any] struct {
 
 func timelineOf[V any](op *chain.Operator, name string) (*timeline[V], error) {
 	values, err := state.NewMap[[]byte](op, state.Spec[V]{Name: name})
-	return &timeline[V]{op: op, values: values}, err
+	return &timeline[V]{op: op, name: name, values: values}, err
 }
 
 func (l *timeline[V]) key(at int64, n uint64) []byte {
@@ -188,6 +189,8 @@ type place struct {
 	at int64
 	n  uint64
 }
+
+func (p place) before(other place) bool { return p.at < other.at || p.at == other.at && p.n < other.n }
 
 // `places` returns the places of the values with timestamps between `from` and `to`, inclusive.
 func (l *timeline[V]) places(from, to int64) (places []place, err error) {

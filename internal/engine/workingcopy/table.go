@@ -20,6 +20,8 @@ type Table struct {
 	// `rules` is nil if the table holds plain values. `blind` is set if keys are not prefetched.
 	rules *Rules
 	blind bool
+	// `complete` is set by HasAllKeys.
+	complete bool
 }
 
 // `of` returns the index of a key group.
@@ -192,6 +194,8 @@ func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 		e.settle()
 	}
 	switch {
+	case t.complete:
+		e.detail().known = true
 	case t.blind:
 	case !s.hasAllKeys():
 		e.loading = true

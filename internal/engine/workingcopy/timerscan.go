@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// TimerScan reads all timers that the host stores in a state, page by page. It fires none, and ignores changes that the host lacks.
+// TimerScan reads the timers that the host stores in a state, page by page. It fires none, and ignores changes that the host lacks.
 type TimerScan struct {
 	of    *Timers
 	visit func(Timer)
@@ -14,8 +14,14 @@ type TimerScan struct {
 	done  bool
 }
 
-// Scan begins a scan that calls the function `visit` with each timer.
-func (t *Timers) Scan(visit func(Timer)) *TimerScan { return &TimerScan{of: t, visit: visit} }
+// Scan begins a scan that calls the function `visit` with each timer from the given time on.
+func (t *Timers) Scan(from int64, visit func(Timer)) *TimerScan {
+	s := &TimerScan{of: t, visit: visit}
+	if from > math.MinInt64 {
+		s.after = t.store.NewTimer(0, from, nil, "").raw // a timer with a key or a name comes after it
+	}
+	return s
+}
 
 // Done reports whether the last page has been read.
 func (s *TimerScan) Done() bool { return s.done }

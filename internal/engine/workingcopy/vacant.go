@@ -11,6 +11,10 @@ const probedKeys = 4096
 // hasAllKeys reports whether a key that the store lacks is known to have no value.
 func (s *Store) hasAllKeys() bool { return s.startedEmpty && s.answers >= probedKeys }
 
+// HasAllKeys tells a table with rules that a key which it lacks has no value, now and later. The caller must therefore delete its values
+// before entries are evicted.
+func (t *Table) HasAllKeys() { t.complete = true }
+
 // noteAnswer records the host's answer for an entry, to verify that the store started empty. A value in the answer can come from
 // this attempt only if the entry was changed before it was read.
 func (e Entry) noteAnswer(found bool) {

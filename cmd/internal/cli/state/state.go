@@ -79,7 +79,7 @@ func onlyState(where string, states []values.Decoder, uid, state string) (string
 		all = append(all, at)
 		switch {
 		case uid != "" && uid != at[0] || state != "" && state != at[1]:
-		case d.ServesTimers() && state == "":
+		case d.Auxiliary() && state == "":
 			timers = append(timers, at)
 		default:
 			fit = append(fit, at)
