@@ -137,7 +137,7 @@ func TestGoJoins_PackedValuesAreRestored(t *testing.T) {
 		fails.Store(true)
 		waitForPacks(c, job)
 		require.NoError(t, c.Cancel(job))
-		<-ended
+		t.Log("the cancelled job has ended:", <-ended)
 		path := ""
 		for _, checkpoint := range c.Checkpoints(job).GetCheckpoints() {
 			packs := 0

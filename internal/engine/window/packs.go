@@ -69,7 +69,8 @@ type packStore struct {
 // openPacks declares PacksState. It returns nil while the job is planned, and if the job lacks the state.
 func openPacks(op *chain.Operator) (s *packStore, err error) {
 	rt := op.Runtime
-	if !op.KnowsWithdrawals() || rt != nil && !(rt.HasState(op.UID, PacksState) && rt.HasState(op.UID, slot.TimerStates[slot.DataTime])) {
+	lacks := func(name string) bool { return rt != nil && !rt.HasState(op.UID, name) }
+	if !op.KnowsWithdrawals() || lacks(PacksState) || lacks(slot.TimerStates[slot.DataTime]) {
 		return nil, nil
 	}
 	s = &packStore{op: op, apart: &chain.Operator{UID: op.UID, Keyed: true, Runtime: rt, Log: op.Log}}
