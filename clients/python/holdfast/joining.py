@@ -86,8 +86,9 @@ class Joining(Builtin):
 
     def _declare_packs(self) -> None:
         """Declares the state in which the Go engine packs values, so that this join can take over from that engine."""
-        packs = job.StateDescriptor(name=PACKS, kind=job.STATE_KIND_MAP, type="bytes", map_key_type="string", only_if_restored=True)
-        self._operator.states.append(packs)
+        self._operator.states.append(
+            job.StateDescriptor(name=PACKS, kind=job.STATE_KIND_MAP, type="bytes", map_key_type="string", only_if_restored=True)
+        )
 
     def check_restored(self) -> None:
         operator, task = self._operator, self._task
