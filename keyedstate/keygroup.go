@@ -1,5 +1,7 @@
 package keyedstate
 
+import "github.com/holdfast-io/holdfast/internal/keygroup"
+
 // ByHash is passed in place of a key group to let the key's hash decide.
 const ByHash int64 = -1
 
@@ -7,13 +9,7 @@ const ByHash int64 = -1
 // This formula must never change, because snapshots, checkpoints and rescaling depend on it. A row of a list or map has the key
 // group of its list or map (SplitRow), and a timer has the key group of the key that the timer is set for (SplitTimer).
 func KeyGroup(key []byte, numGroups uint32) uint32 {
-	return groupOf(hashKey(key), numGroups)
-}
-
-// groupOf maps the high half of a key's hash to a key group. The low half is left to the table inside the group, so that one hash
-// serves both.
-func groupOf(hash uint64, numGroups uint32) uint32 {
-	return uint32((hash >> 32) * uint64(numGroups) >> 32)
+	return keygroup.OfHash(hashKey(key), numGroups)
 }
 
 // HashKey returns the hash of `key`, the same one that Batch.Hashes returns.
@@ -21,7 +17,7 @@ func HashKey(key []byte) uint64 { return hashKey(key) }
 
 // GroupOf returns the key group for a hash from Batch or HashKey, relative to Start. The result is out of range for a key of another subtask.
 func (c *SpaceConfig) GroupOf(hash uint64) int {
-	return int(groupOf(hash, c.NumGroups)) - int(c.Start)
+	return int(keygroup.OfHash(hash, c.NumGroups)) - int(c.Start)
 }
 
 // ForeignKey returns the error for a key whose key group belongs to another subtask.
@@ -32,7 +28,7 @@ func (c *SpaceConfig) ForeignKey(hash uint64) error {
 
 // OwnGroup is like GroupOf, but returns ErrMalformed if the key does not belong to the subtask.
 func (c *SpaceConfig) OwnGroup(hash uint64) (int, error) {
-	g := groupOf(hash, c.NumGroups)
+	g := keygroup.OfHash(hash, c.NumGroups)
 	if g < c.Start || g >= c.End {
 		return 0, wrapf(ErrMalformed, "a key of key group %d is outside the subtask's range [%d, %d)", g, c.Start, c.End)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
-	"github.com/holdfast-io/holdfast/keyedstate"
+	"github.com/holdfast-io/holdfast/internal/keygroup"
 )
 
 const (
@@ -124,7 +124,7 @@ func (p *packing[V]) add(at place, key []byte, v *V, done place) (err error) {
 		p.open = make([]openPack, rt.KeyGroups())
 	}
 	// The key groups of a subtask are consecutive, so their remainders differ.
-	o := &p.open[keyedstate.KeyGroup(key, rt.Partitions())%uint32(len(p.open))]
+	o := &p.open[keygroup.Of(key, rt.Partitions())%uint32(len(p.open))]
 	if len(o.content) == 0 {
 		o.writtenPack = writtenPack{pack{string(key), p.values.name, at.n, done}, at.at, at}
 		o.content = appendField(o.content, []byte(p.typ))
