@@ -13,12 +13,11 @@ declare -A commands=(
   [failover]='bin/holdfast bench failover --kills 30'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover jobs publish publish-half recovery flink flink-workers python connectors avro avro-nodes large-state)
+order=(failover jobs publish publish-half recovery flink python connectors avro avro-nodes large-state)
 # The groups of integration/nexmark/README.md that are published. Pathway takes minutes for sessions.
 declare -A groups=(
   [flink]='flink,go,java/headline/2000000'
-  [flink-workers]='flink,go,java/join:2:workers/2000000'
-  [avro-nodes]='go,flink/avro-nodes/4000000'
+  [avro-nodes]='go,flink/avro-nodes/20000000'
   [python]='python,quix,bytewax,pathway/join,table/300000 python,quix,bytewax/sessions/300000'
 )
 for name in "${@:-${order[@]}}"; do

@@ -149,21 +149,14 @@ def provenance(name: str) -> str:
     return text
 
 
-def headline_rows() -> Any:
-    """The report of the headline rows, in which the row with two workers has a run of its own."""
-    report, workers = result("flink"), result("flink-workers")
-    own = {r["row"] for r in workers["rows"]}
-    return report | {part: [r for r in report[part] if r["row"] not in own] + workers[part] for part in ("rows", "ratios")}
-
-
 def flink() -> str:
     """The headline rows in Go and Java, beside a warm Flink."""
-    report = headline_rows()
+    report = result("flink")
     columns = {"Flink": quoted(rates(report, "flink"))}
     for system in "go", "java":
         columns[NAMES[system]] = quoted(rates(report, system))
         columns[f"{NAMES[system]} against Flink"] = quoted(against(report, system, "flink"), with_mean=True)
-    return f"{provenance('flink')}\n\nThe last row has a run of its own. {provenance('flink-workers')}\n\n{by_row(columns)}"
+    return f"{provenance('flink')}\n\n{by_row(columns)}"
 
 
 PYTHON_PEERS = "quix", "bytewax", "pathway"
@@ -242,7 +235,7 @@ def headline() -> str:
     """The few figures of the README."""
     rows = []
     for system in "go", "java":
-        ratio = against(headline_rows(), system, "flink")
+        ratio = against(result("flink"), system, "flink")
         worst = min(ratio, key=ratio.__getitem__)
         mean = number(statistics.geometric_mean(ratio.values()))
         what = f"windows, state and joins in {NAMES[system]} against a warm Flink, at parallelism 2"
