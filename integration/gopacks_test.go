@@ -16,8 +16,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// packedRecords is the length of both inputs of packedJoins.
-const packedRecords = 12_000
+// packedRecords is the length of each input of packedJoins. At packedRate they last much longer than the jobs that are cancelled.
+const packedRecords, packedRate = 60_000, 2000
 
 type disordered struct{ Number, Key, At int64 }
 
@@ -26,8 +26,8 @@ func disorderedAt(n int64) disordered {
 	return disordered{Number: n, Key: n % 2 * (n % 23), At: n/4*4 + 1000 - n*n%7*150}
 }
 
-func disorderedStream(env *holdfast.StreamExecutionEnvironment, uid string) *holdfast.DataStream[disordered] {
-	source := datagen.NewSource(datagen.Options{Splits: 1, Records: packedRecords, RecordsPerSecond: 2000})
+func disorderedStream(env *holdfast.StreamExecutionEnvironment, uid string, rate float64) *holdfast.DataStream[disordered] {
+	source := datagen.NewSource(datagen.Options{Splits: 1, Records: packedRecords, RecordsPerSecond: rate})
 	all := holdfast.FromSource(env, uid, source, func(r holdfast.Record) (disordered, error) { return disorderedAt(r.Offset), nil })
 	return holdfast.AssignTimestampsAndWatermarks(all, holdfast.ForBoundedOutOfOrderness[disordered](time.Second).
 		WithTimestampAssigner(func(v disordered, _ int64) int64 { return v.At }))
@@ -51,7 +51,7 @@ func (o *occurrences) FlatMap(line string, out holdfast.Collector[string]) error
 }
 
 // packedJoins has both joins that pack their values. The next pair fails whenever `fails` is set.
-func packedJoins(env *holdfast.StreamExecutionEnvironment, fails *atomic.Bool, out *lines) {
+func packedJoins(env *holdfast.StreamExecutionEnvironment, rate float64, fails *atomic.Bool, out *lines) {
 	pair := func(join string, l, r int64) (string, error) {
 		if fails.CompareAndSwap(true, false) {
 			return "", errors.New("a planned failure")
@@ -59,12 +59,12 @@ func packedJoins(env *holdfast.StreamExecutionEnvironment, fails *atomic.Bool, o
 		return joined(join, l, r), nil
 	}
 	byKey := func(v disordered) int64 { return v.Key }
-	left := holdfast.KeyBy(disorderedStream(env, "left"), byKey)
-	right := holdfast.KeyBy(disorderedStream(env, "right"), byKey)
+	left := holdfast.KeyBy(disorderedStream(env, "left", rate), byKey)
+	right := holdfast.KeyBy(disorderedStream(env, "right", rate), byKey)
 	interval := holdfast.IntervalJoin(left, right, "interval", holdfast.Interval{Lower: 300 * time.Millisecond, Upper: 302 * time.Millisecond},
 		holdfast.InnerJoin(func(l, r disordered) (string, error) { return pair("interval", l.Number, r.Number) }))
 	type row = holdfast.TableRow[int64, int64]
-	table := holdfast.Map(disorderedStream(env, "rows"), "table", holdfast.MapFunc[disordered, row](func(v disordered) (row, error) {
+	table := holdfast.Map(disorderedStream(env, "rows", rate), "table", holdfast.MapFunc[disordered, row](func(v disordered) (row, error) {
 		return row{Key: v.Key, Value: new(v.At)}, nil
 	}))
 	asOf := holdfast.TableJoinAsOf(left, table, "as-of", holdfast.InnerJoin(func(l disordered, at int64) (string, error) {
@@ -112,7 +112,7 @@ func waitForPacks(c *harness.Cluster, job string) {
 func TestGoJoins_PackedValuesAreRestored(t *testing.T) {
 	c, out := harness.InProcess(t, harness.Options{}), &lines{}
 	var restore []holdfast.Option
-	start := func(parallelism int, fails *atomic.Bool, tolerates bool) (job string, ended chan error) {
+	start := func(parallelism int, fails *atomic.Bool, last bool) (job string, ended chan error) {
 		options := []holdfast.Option{holdfast.WithAddresses(c.Addresses()...), holdfast.WithLogger(slog.New(slog.NewTextHandler(t.Output(), nil)))}
 		env := holdfast.GetExecutionEnvironment(append(options, restore...)...)
 		env.SetParallelism(parallelism)
@@ -122,10 +122,12 @@ func TestGoJoins_PackedValuesAreRestored(t *testing.T) {
 		env.SetExternalizedCheckpointRetention(holdfast.RetainOnCancellation)
 		env.SetNumRetainedCheckpoints(5)
 		env.SetRestartStrategy(holdfast.FixedDelayRestart(10, time.Millisecond))
-		if tolerates {
-			env.OnRecordError(holdfast.Skip())
+		rate := float64(packedRate)
+		if last {
+			env.OnRecordError(holdfast.Skip()) // such a job holds no values
+			rate = 0
 		}
-		packedJoins(env, fails, out)
+		packedJoins(env, rate, fails, out)
 		job, ended = harness.RandomName("packs"), make(chan error, 1)
 		go func() { ended <- env.Execute(t.Context(), job) }()
 		return job, ended
