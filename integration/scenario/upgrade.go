@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -17,11 +18,13 @@ import (
 // which the latter tells how many leaderships its new command has recorded
 // (planted/next-release.patch).
 const (
-	thisVersion, nextVersion  = 10, 11
+	thisVersion, nextVersion  = coordinator.MaxVersion, coordinator.MaxVersion + 1
 	leadershipsRecorded       = 1000
-	refusedOldBuild           = "the cluster is at version 9, this build supports versions 1 to 8: start the node with a newer build"
 	statusRefused, statusHalt = 1, 70
 )
+
+var refusedOldBuild = fmt.Sprintf("the cluster is at version %d, this build supports versions %d to %d: start the node with a newer build",
+	nextVersion, coordinator.MinVersion, thisVersion)
 
 // RollingUpgrade upgrades every node to the next build in order, under load
 // (invariant 7): as long as one node is old, the cluster version stays, nobody
