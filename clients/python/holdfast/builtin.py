@@ -58,6 +58,10 @@ class Builtin(Function):
         """
         return None
 
+    def runner(self, argument: int = 0) -> Callable[..., int] | None:
+        """Returns a function that emits the results of many values in one loop (see `stages.RunMany`), or None."""
+        return None
+
     def sweeper(self) -> Callable[..., Any] | None:
         """Returns a function that handles many timers at once (see `timekeeper.Sweep`), or None if timers must be handled one by
         one.

@@ -13,7 +13,7 @@ from .builtin import Builtin
 from .codec import same
 from .copies import UNCHANGING, copied, listed
 from .errors import USER_CODE, blame
-from .functions import AtRecord, OnTimerContext, OutputTag, ProcessContext, collected, is_async, method
+from .functions import AtRecord, OnTimerContext, ProcessContext, collected, is_async, is_tagged, method
 from .operators import Operator
 from .stages import Columns, Each
 from .task import Task
@@ -35,11 +35,6 @@ def _listed(results: Any) -> list[Any]:
 def _copies(results: Iterator[Any]) -> Iterator[Any]:
     """Copies each result before the function is called again."""
     return (result if type(result) in UNCHANGING else copied(result) for result in results)
-
-
-def _tagged(result: Any) -> bool:
-    """Reports whether a result of a process function is meant for a side output."""
-    return type(result) is tuple and len(result) == 2 and type(result[0]) is OutputTag
 
 
 def each(
@@ -90,7 +85,7 @@ def each(
     def process(value: Any) -> None:
         try:
             for result in call(value, context) or ():
-                if type(result) is tuple and _tagged(result):
+                if type(result) is tuple and is_tagged(result):
                     sides.get(result[0].tag_id, _dropped)(own(result[1]))
                 else:
                     counts[emitted] += 1
@@ -129,7 +124,7 @@ def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[s
                 contexts.clear()
             context = contexts[domain, name] = OnTimerContext(operator, domain, name)
         for result in fire(timestamp, context) or ():
-            if type(result) is tuple and _tagged(result):
+            if type(result) is tuple and is_tagged(result):
                 sides.get(result[0].tag_id, _dropped)(own(result[1]))
             else:
                 counts[emitted] += 1
@@ -193,12 +188,12 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
 
 def _main(values: list[Any], records: list[int], sides: dict[str, Any]) -> tuple[list[Any], list[int]]:
     """Emits the results that are meant for side outputs, and returns the others."""
-    tagged = list(map(_tagged, values))
+    tagged = list(map(is_tagged, values))
     if True in tagged:
         for tag, out in sides.items():
-            wanted = [is_tagged and value[0].tag_id == tag for is_tagged, value in zip(tagged, values)]
+            wanted = [has_tag and value[0].tag_id == tag for has_tag, value in zip(tagged, values)]
             out([value for _, value in compress(values, wanted)], list(compress(records, wanted)))
-        main = [not is_tagged for is_tagged in tagged]
+        main = [not has_tag for has_tag in tagged]
         return list(compress(values, main)), list(compress(records, main))
     return values, records
 

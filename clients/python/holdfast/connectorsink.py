@@ -14,10 +14,12 @@ from .copies import UNCHANGING
 from .crossing import Typed
 from .errors import TooLargeError, blame
 from .formats import Properties, properties_of
+from .origins import Came
 from .rows import NULL
 from .rowvalues import to_json, to_row
 from .sinks import HostOutput, ProducerRecord
 from .stamps import Label, Withdrawal, header_of
+from .task import Task
 
 Cells = Sequence[tuple[bytes | None, bytes | None]]
 """The keys and values of the records for one value of a stream."""
@@ -102,6 +104,10 @@ class ConnectorSink:
             return SerializedRow(to_json(value))
         ((_, row),) = self._cells(value)
         return SerializedRow(row or b"")
+
+    def encoder(self, kind: type) -> Callable[[Any], bytes]:
+        """Returns the fastest equivalent of `row` for values of one class."""
+        return to_json if kind is dict and not self._takes_text else self.row
 
     def output(self, uid: str, convert: Callable[[Any], Any] | None, time: Time | None = None) -> RowOutput:
         """Returns the output that receives the values of one attempt. `time` returns the event time of the current value."""
@@ -194,3 +200,22 @@ class RowOutput(HostOutput):
     def _check(self, record: ProducerRecord) -> int:
         """Keeps the timestamp as it is: only Kafka refuses times before 1970 or in the future."""
         return STAMP_BYTES if record.headers else 1
+
+
+class RowOutlet:
+    """The Outlet for a sink that appends and has no serializer. `passed` names the operators that its results skip."""
+
+    selector: Callable[[Any], Any] | None = None
+
+    def __init__(self, sink: ConnectorSink, output: RowOutput, task: Task, passed: Sequence[str]) -> None:
+        self.encoder, self._output, self._task = sink.encoder, output, task
+        self._slots = [task.totals.of(uid).output() for uid in passed]
+        self._taps = [task.samples.tap(slot) for slot in self._slots]
+
+    def room(self) -> int:
+        return 0 if any(tap.is_open for tap in self._taps) else self._output.room()
+
+    def put_all(self, cells: list[Any], keys: list[Any], records: list[int], came: Came) -> None:
+        for slot in self._slots:
+            self._task.totals.counts[slot] += len(cells)
+        self._output.put_all(cells, came.times if self._task.event_time else ())

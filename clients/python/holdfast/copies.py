@@ -63,7 +63,7 @@ def shallow_copier(value: Any) -> Callable[[], Any] | None:
     if _fixed([value]) or copier is _tuple and _fixed(value):
         return partial(_same, value)
     if copier is _fields and _fixed(value.__dict__.values()):
-        return partial(_with_fields, kind, value.__dict__)
+        return _maker(kind, value.__dict__)
     if isinstance(copier, _Slots) and _fixed(parts := copier.parts(value)):
         return partial(copier.make, parts)
     return None
@@ -131,6 +131,20 @@ def _with_fields(kind: type, fields: dict[str, Any]) -> Any:
     made: Any = object.__new__(kind)
     made.__dict__.update(fields)
     return made
+
+
+def _maker(kind: Any, fields: dict[str, Any]) -> Callable[[], Any]:
+    """Returns a function that calls `_with_fields`, or has the same result in less time."""
+    if kind.__setattr__ is not object.__setattr__:  # such as a frozen dataclass
+        return partial(_with_fields, kind, fields)
+    new, copy_fields = object.__new__, fields.copy
+
+    def make() -> Any:
+        made = new(kind)
+        made.__dict__ = copy_fields()
+        return made
+
+    return make
 
 
 def _struct(value: Any) -> Any:

@@ -182,6 +182,10 @@ class Pickled:
                 "module"
             ) from error
 
+    def holder(self, kind: type) -> Callable[[Any], Any]:
+        """Returns the fastest equivalent of `hold` for values of one class. Its errors may lack an explanation."""
+        return pickle.dumps if kind in (dict, tuple, list) and self._dumps is pickle.dumps else self.hold
+
     def _reference(self, value: Any) -> bytes:
         """Returns the cached pickle of a class. For most objects, pickle spends more time on writing and looking up the class
         than on the rest of the object.

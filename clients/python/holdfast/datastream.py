@@ -13,7 +13,7 @@ from .calls import ASYNC_CAPACITY, columns, each
 from .changes import table_key
 from .codec import SCALARS
 from .committed import Committed, CommittedSink
-from .connectorsink import ConnectorSink, RowOutput, RowsCrossing, SerializedRow
+from .connectorsink import ConnectorSink, RowOutlet, RowOutput, RowsCrossing, SerializedRow
 from .crossing import Crossing, Pickled, Typed, arrived
 from .descriptors import StateDescriptor
 from .elsewhere import leave
@@ -338,7 +338,11 @@ class DataStream:
             return self._sink(node, make)
         node.flow.takes_withdrawals = sink.upserts()
         waits = sink.appends() and any(map(is_provisional, self._inputs))
-        return (self._final_rows(node, serializer) if waits else self)._sink(node, make)
+        last = self._final_rows(node, serializer) if waits else self
+        added = last._sink(node, make)
+        if sink.appends() and serializer is None:
+            _add_outlet(sink, [last._node.inputs[0].node, last._node, node] if waits else [node])
+        return added
 
     def _final_rows(self, sink: Node, serializer: Callable[[Any], Any] | None) -> DataStream:
         """Delays provisional values until they are final, before an append-only sink. The values are stored as rows, because any
@@ -623,6 +627,20 @@ class DataStreamSink:
         return self
 
 
+def _add_outlet(sink: ConnectorSink, nodes: list[Node]) -> None:
+    """Lets a stage pass results straight to a sink, which is the last of the nodes. The others serve the sink."""
+    first, last = nodes[0], nodes[-1]
+    build: Any = first.build
+
+    def build_with_outlet(task: Task, given: Input, behind: Stage | None) -> Any:
+        take = build(task, given, behind)
+        if behind is not None and (output := task.made.get(last.uid)) is not None:
+            task.outlets[take] = RowOutlet(sink, output, task, [node.uid for node in nodes[:-1]])
+        return take
+
+    first.build = build_with_outlet
+
+
 def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input]) -> DataStream:
     """Adds an operator with a function."""
     for given in inputs:
@@ -653,6 +671,8 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
             stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
             if isinstance(opened, Builtin):
                 stage.reads_values = opened.reads_values()
+                if stage.routed:
+                    stage.run_many = task.function_times.marked(opened.runner(given.argument), node.uid)
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
         if behind is None:

@@ -9,7 +9,7 @@ from operator import add
 from typing import Any
 
 from ._proto import operator_pb2 as pb
-from .crossing import Crossing
+from .crossing import Crossing, Pickled
 from .errors import USER_CODE, TooLargeError, blame
 from .keys import Keys
 from .operators import Operator
@@ -79,6 +79,10 @@ class EdgeOutput(Output):
         splits.append(came[1])
         offsets.append(came[2])
         self._bytes += size
+
+    def room(self) -> int:
+        """Returns the bytes left in the newest batch."""
+        return self._published.room - self._bytes
 
     def _end_batch(self) -> None:
         self._ends.append(len(self.rows))
@@ -252,6 +256,34 @@ class EdgeStage(Stage):
         except USER_CODE as error:
             blame(error, uid)
             raise
+
+    # With these methods, an edge whose values are pickled is an Outlet
+
+    def is_outlet(self) -> bool:
+        return type(self) is EdgeStage and type(self._codec) is Pickled and self._partitioner is None
+
+    def room(self) -> int:
+        return min(self.output.room(), self._value_bytes // WIDEST)
+
+    def encoder(self, kind: type) -> Each:
+        return self._codec.holder(kind)  # type: ignore[union-attr]
+
+    def put_all(self, cells: list[Any], keys: list[Any], records: list[int], came: Came) -> None:
+        if keys:
+            keys, _, _ = self.task.for_all(self._held_keys, self._held_key, keys, records, self._to_uid)
+        self.values, self.keys = cells, keys
+        self.look_up()
+        fit = max(bisect_right(self._ends, self.output.room()) - 1, 0)  # keys may take more than the rest of the room
+        self.output.add(cells[:fit], keys[:fit], (), self._ends[fit], Came(*(column[:fit] for column in came)))
+        for i in range(fit, len(cells)):
+            place = came.times[i], came.splits[i], came.offsets[i]
+            self.output.add_one(cells[i], keys[i] if keys else None, None, self._ends[i + 1] - self._ends[i], place)
+
+    def _held_keys(self, keys: list[Any]) -> list[Any]:
+        are_text = set(map(type, keys)) == {self.operator.keys.plain_text}
+        if are_text and max(map(len, keys)) <= self._key_bytes and "".join(keys).isascii():
+            return keys
+        return list(map(self._held_key, keys))
 
     # Each function below has two versions: one for a whole batch, which may fail on one of the values, and one for a single value
 

@@ -323,6 +323,11 @@ def default_name(function: Any) -> str:
     return "" if name == "<lambda>" else name
 
 
+def is_tagged(result: Any) -> bool:
+    """Reports whether a function's result is meant for a side output."""
+    return type(result) is tuple and len(result) == 2 and type(result[0]) is OutputTag
+
+
 def is_async(call: Callable[..., Any]) -> bool:
     return inspect.iscoroutinefunction(call) or inspect.isasyncgenfunction(call)
 

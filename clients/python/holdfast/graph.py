@@ -315,6 +315,8 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
         stage.operator.keys.nullable = node.flow.definition is not None
         if behind is not None:
             behind.publishes()
+            if stage.is_outlet():
+                task.outlets[stage.each] = stage
             return stage.each
         task.stages.append(stage)
         return stage.collect

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import struct
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import GeneratorType, NoneType
 from typing import Any
 
@@ -14,9 +14,11 @@ from ._proto import operator_pb2 as pb
 from .builtin import Builtin
 from .changes import row_in
 from .codec import same
-from .errors import USER_CODE, Failure, StateError
+from .errors import USER_CODE, Failure, StateError, blame
 from .failures import Unit
 from .functions import OutputTag, RuntimeContext, default_name
+from .origins import NOWHERE, Came
+from .outlets import Encoded, Outlet
 from .provisional import Input, Inputs, Results
 from .stamps import PLAIN, Label
 from .timers import DATA_TIME
@@ -111,6 +113,33 @@ class Joining(Builtin):
         operator.key = entry.key
         for table in operator.tables:
             table.current = table.entries[entry.key]
+
+    def _outlet(self) -> Outlet | None:
+        """Returns the edge or sink that can take the results of the current batch together, if there is one."""
+        outlet = self._task.outlets.get(self._out)
+        return outlet if outlet is not None and not self._task.origins.has_labels and outlet.room() > 0 else None
+
+    def _emit_many(self, outlet: Outlet, results: Iterator[Any], records: Sequence[int], came: Came, inbox: Any) -> int:
+        """Emits the leading results, of which there is one or None for each record. Returns the number of those records."""
+        task, encoded = self._task, Encoded()
+        try:
+            encoded.fill(results, outlet, inbox)
+            self._counts[self._emitted] += len(encoded.cells)
+            if encoded.cells:
+                outlet.put_all(encoded.cells, encoded.keys, encoded.select(records), Came(*map(encoded.select, came)))
+            done = encoded.count()
+            if encoded.left_over is None:
+                return done
+            task.hand, task.several = (records, (), done + 1), came.splits[done] == NOWHERE
+            self._put_result(encoded.left_over, came.times[done])
+            return done + 1
+        except USER_CODE as error:
+            blame(error, self._operator.uid)
+            if task.failing is None:
+                task.failing = records[encoded.count()]
+            raise
+        finally:
+            task.several = False
 
     def _joined(self, left: Any, right: Any, time: int) -> None:
         """Joins one pair, as a unit. The function gets copies if the unit may be tried again or become a dead letter."""

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
+from types import NoneType
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -15,8 +16,9 @@ from .descriptors import MapStateDescriptor, ValueStateDescriptor
 from .errors import USER_CODE
 from .functions import RuntimeContext
 from .joining import LEFT_SIDE, NOT_ONE_VALUE, RIGHT_SIDE, Join, Joining, place_of, stored_at
-from .origins import UNTIMED
+from .origins import NOWHERE, UNTIMED, Came
 from .provisional import FINAL, Admission, Input, is_input_timer
+from .stages import Stage
 from .stamps import PLAIN, REVISION, Label, Place, Stamp
 from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING, TimeDomain
 from .totals import moment
@@ -259,6 +261,26 @@ class TableJoin(Joining):
 
         return handle
 
+    def runner(self, argument: int = 0) -> Callable[..., int] | None:
+        return self._join_many if argument == 1 and not self._has_former else None
+
+    def _join_many(self, stage: Stage, first: int, end: int, inbox: Any) -> int:
+        if self._time.loading or (outlet := self._outlet()) is None:
+            return 0
+        table, row_of_key, function = self._row._table, self._row._reader(True), self._join.function
+        entries = stage.entries[stage.tables.index(table)][first:end]
+
+        def results() -> Iterator[Any]:
+            for table.current, value in zip(entries, stage.values[first:end]):
+                if (row := row_of_key()) is not None:
+                    yield function(value, row)
+                else:
+                    self._turn_to(table.current)
+                    yield function(value, None) if self._takes_miss() else None
+
+        records = stage.records[first:end]
+        return self._emit_many(outlet, results(), records, self._task.origins.came(records), inbox)
+
     def combiner(self, argument: int = 0) -> Callable[..., bool] | None:
         return self._wait_all if argument == 1 and not self._has_former else None
 
@@ -381,6 +403,7 @@ class TableJoinAsOf(Joining):
         self._former_waiting = Values(former, value_type, "waiting")
         self._former_rows, self._former_deleted = Values(former, row_type, "rows"), Values(former, bool, "deleted")
         self._declare_packs()
+        self._makers: dict[tuple[Entry, int], Callable[[], Any]] = {}  # of the final rows for recent keys and times
         self._has_former = any(values.exists() for values in (self._former_waiting, self._former_rows, self._former_deleted))
 
     def process_element1(self, value: Any) -> None:
@@ -418,16 +441,13 @@ class TableJoinAsOf(Joining):
             return take
         task, clock, keeper, table = self._task, self._time, self._task.time, self._operator.tables[0]
         function, own, counts, emitted = self._join.function, self._own, self._counts, self._emitted
-        makers: dict[tuple[Entry, int], Callable[[], Any]] = {}  # of the rows for recent keys and times
+        makers = self._makers
 
         def handle(value: Any) -> None:
             time = self._next_time()
             if not keeper.tables_ended or time <= clock.reached or value is None:
                 return take(value)
-            if (make := makers.get((table.current, time))) is None:
-                if len(makers) == REMEMBERED_ROWS:
-                    makers.clear()
-                make = makers[table.current, time] = self._rows.latest_maker(time + 1)
+            make = makers.get((table.current, time)) or self._maker(table.current, time)
             if (row := make()) is None and not self._join.left:
                 return
             task.at, task.label, task.several = time, PLAIN, True  # like a result that has waited, this one names no record
@@ -443,6 +463,32 @@ class TableJoinAsOf(Joining):
                 task.at, task.label, task.several = None, None, False
 
         return handle
+
+    def _maker(self, entry: Entry, time: int) -> Callable[[], Any]:
+        """Returns and remembers a function that makes copies of the row for a key and a time. The table must have ended."""
+        if len(self._makers) == REMEMBERED_ROWS:
+            self._makers.clear()
+        self._turn_to(entry)
+        return self._makers.setdefault((entry, time), self._rows.latest_maker(time + 1))
+
+    def runner(self, argument: int = 0) -> Callable[..., int] | None:
+        return self._join_many if argument == 1 and self._may_join_at_once() else None
+
+    def _join_many(self, stage: Stage, first: int, end: int, inbox: Any) -> int:
+        if not self._task.time.tables_ended or (outlet := self._outlet()) is None:
+            return 0
+        values, records = stage.values[first:end], stage.records[first:end]
+        times = self._task.origins.times(records)
+        if min(times) <= self._time.reached or NoneType in map(type, values):
+            return 0
+        makers, function, is_left = self._makers, self._join.function, self._join.left
+
+        def results() -> Iterator[Any]:
+            for place, value in zip(zip(stage.entries[0][first:end], times), values):
+                row = (makers.get(place) or self._maker(*place))()
+                yield function(value, row) if row is not None or is_left else None
+
+        return self._emit_many(outlet, results(), records, Came(times, [NOWHERE] * len(times), [0] * len(times)), inbox)
 
     def combiner(self, argument: int = 0) -> Callable[..., bool] | None:
         return None if self._has_former else self._take_many if argument == 1 else self._take_rows

@@ -331,6 +331,17 @@ class HostOutput(Output):
         self._values.append(cell)
         self._bytes += size
 
+    def room(self) -> int:
+        """Returns the bytes left in the newest batch."""
+        return self._room - self._bytes
+
+    def put_all(self, cells: list[bytes], times: Sequence[int]) -> None:
+        """Emits values without keys that fit into the newest batch. `times` is empty or has a timestamp for each value."""
+        self._times.update(enumerate(times, len(self.rows)))
+        self.rows += [None] * len(cells)
+        self._values += cells
+        self._bytes += sum(map(len, cells)) + RECORD_BYTES * len(cells)
+
     def _end_batch(self, size: int) -> None:
         """Starts a new batch for a record of the given size."""
         if size > self._most:

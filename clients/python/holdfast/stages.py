@@ -28,6 +28,8 @@ Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
 """Handles values together with their keys' state entries and their timestamps, and emits nothing. A result of False means that
 nothing was changed.
 """
+RunMany = Callable[["Stage", int, int, Any], int]
+"""Processes the leading values of a range of a stage's values, like `Stage.run`, and returns their number, which may be 0."""
 
 PIECE = 512  # how many records' decoded values fit into the CPU cache
 FEWEST_COMBINED = 4  # values
@@ -66,6 +68,7 @@ class Stage:
         self.certain = False  # nothing can fail once the batch is collected
         self.times: Callable[[Sequence[int]], None] | None = None  # receives the timestamps of the next records
         self.combine: Combine | None = None  # handles many values at once, if no user function sees them
+        self.run_many: RunMany | None = None  # only at the head of a chain, where each record is one value
         self._without_combining = 0  # remaining batches that are not combined
         self.reads_values = True  # False: the operator needs only keys and times
         self._owns_values = False  # no other code refers to the list of values
@@ -199,6 +202,10 @@ class Stage:
         records, call = self.records, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
         self.task.several, self.operator.keyless = False, self.keyless
+        if self.run_many is not None and end - first >= FEWEST_COMBINED and (done := self.run_many(self, first, end, inbox)):
+            first += done
+            if inbox or first == end:
+                return stop if first == end else records[first]
         if self.whole:
             step = 1 if self.task.origins.has_labels else max(end - first, 1)  # the effects of a revision keep its label
             for i in range(first, end, step):

@@ -24,6 +24,7 @@ from .functiontimes import FunctionTimes
 from .metrics import Registry
 from .operators import Operator
 from .origins import NOWHERE, REVISED, Origins, Place
+from .outlets import Outlet
 from .placement import placement
 from .samples import Samples
 from .schemas import NO_VALUE, WithGaps
@@ -70,6 +71,7 @@ class Task:
         self.leaving = {(edge.operator_uid, edge.input): edge for edge in assign.outputs}
         self.heads: dict[int, Head] = {}  # keyed by edge number; empty if the chain has a source
         self.made: dict[Any, Any] = {}  # the objects that the inputs of an operator share
+        self.outlets: dict[Each, Outlet] = {}  # by the function that takes the same results one by one
         self._opened: dict[str, tuple[Operator, Any]] = {}
         self._origin: Head | None = None  # of the batch in hand
         self.stages: list[Stage] = []
