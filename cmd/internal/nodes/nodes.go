@@ -201,9 +201,13 @@ func (c *Cluster) Stop(hard bool) ([]Node, error) {
 			}
 			wg.Go(bug.Guarded(func() {
 				errs[i] = procs.End(n.Pid, n.DataDir(), hard, stopGrace)
-				if errs[i] == nil {
-					n.Pid = 0
+				if errs[i] != nil {
+					return
 				}
+				if child := c.children[n.Name]; child != nil && child.Pid() == n.Pid {
+					<-child.Done() // only a reaped node counts in the processor time that `time` shows for this process
+				}
+				n.Pid = 0
 			}))
 		}
 		wg.Wait()
