@@ -95,9 +95,8 @@ func (m *Borrowed) unmarshal(data mem.BufferSlice) error {
 
 // mergeSharing merges the encoded message b into m. The field of bytes at the end of the path points into b.
 func mergeSharing(b []byte, m protoreflect.Message, path []protoreflect.FieldDescriptor) error {
-	merge := proto.UnmarshalOptions{Merge: true}
 	before, content, after, found := cutField(b, path[0].Number())
-	if err := merge.Unmarshal(before, m.Interface()); err != nil || !found {
+	if err := merge(before, m.Interface()); err != nil || !found {
 		return err
 	}
 	if len(path) == 1 {
@@ -105,7 +104,14 @@ func mergeSharing(b []byte, m protoreflect.Message, path []protoreflect.FieldDes
 	} else if err := mergeSharing(content, m.Mutable(path[0]).Message(), path[1:]); err != nil {
 		return err
 	}
-	return merge.Unmarshal(after, m.Interface())
+	return merge(after, m.Interface())
+}
+
+func merge(b []byte, to proto.Message) error {
+	if batch, ok := to.(*holdfastv1.OutputBatch); ok {
+		return mergeColumns(b, batch)
+	}
+	return proto.UnmarshalOptions{Merge: true}.Unmarshal(b, to)
 }
 
 // cutField cuts an encoded message around the first occurrence of a field with a length. Without one, `before` is the whole message.
@@ -151,11 +157,11 @@ func marshalHead(path []protoreflect.FieldDescriptor, carrier proto.Message, bat
 	others := without(batch, path[2], keyLengths, valueLengths, timestamps, recordOrigins, recordOffsets)
 	room := buffers.Get(mostColumnBytes(batch))
 	defer buffers.Put(room)
-	columns := appendColumns((*room)[:0], batch)
+	packed := appendColumns((*room)[:0], batch)
 	fieldBytes := func(field protoreflect.FieldDescriptor, content int) int {
 		return protowire.SizeTag(field.Number()) + protowire.SizeBytes(content)
 	}
-	batchBytes := proto.Size(others) + len(columns) + fieldBytes(path[2], len(batch.Values))
+	batchBytes := proto.Size(others) + len(packed) + fieldBytes(path[2], len(batch.Values))
 	carrierBytes := proto.Size(rest) + fieldBytes(path[1], batchBytes)
 	head := buffers.Get(fieldBytes(path[0], carrierBytes) - len(batch.Values) + more)
 	how := proto.MarshalOptions{UseCachedSize: true}
@@ -167,7 +173,7 @@ func marshalHead(path []protoreflect.FieldDescriptor, carrier proto.Message, bat
 		buffers.Put(head)
 		return nil, err
 	}
-	*head = beginField(append(b, columns...), path[2], len(batch.Values))
+	*head = beginField(append(b, packed...), path[2], len(batch.Values))
 	return head, nil
 }
 

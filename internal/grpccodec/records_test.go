@@ -171,18 +171,39 @@ func TestBorrowed_AgreesWithUnmarshal(t *testing.T) {
 	}
 }
 
-func TestInstructions_Columns(t *testing.T) {
-	const records = 64
+func columnsOf(records int) *holdfastv1.OutputBatch {
 	b := &holdfastv1.OutputBatch{KeyLengths: make([]uint32, records)}
 	for i := range int64(records) {
 		b.ValueLengths, b.TimestampsMs, b.RecordOffsets = append(b.ValueLengths, 200), append(b.TimestampsMs, 1_700_000_000_000+i), append(b.RecordOffsets, 1000+i)
 	}
+	return b
+}
+
+func TestInstructions_Columns(t *testing.T) {
+	const records = 64
+	b := columnsOf(records)
 	room := make([]byte, 0, mostColumnBytes(b))
 	instructions.Check(t, records, func(m *instructions.Meter) {
 		for m.More() {
 			m.Begin()
 			appendColumns(room, b)
 			m.End()
+		}
+	})
+}
+
+func TestInstructions_ReadColumns(t *testing.T) {
+	const records = 64
+	b := columnsOf(records)
+	encoded, got := appendColumns(make([]byte, 0, mostColumnBytes(b)), b), new(holdfastv1.OutputBatch)
+	instructions.Check(t, records, func(m *instructions.Meter) {
+		for m.More() {
+			got.KeyLengths, got.ValueLengths = got.KeyLengths[:0], got.ValueLengths[:0]
+			got.TimestampsMs, got.RecordOffsets = got.TimestampsMs[:0], got.RecordOffsets[:0]
+			m.Begin()
+			err := mergeColumns(encoded, got)
+			m.End()
+			require.NoError(t, err)
 		}
 	})
 }
