@@ -243,7 +243,7 @@ conformance-planted: venv-python ## plants the bugs of clients/conformance/DESIG
 	HOLDFAST_TEST_PLANTED=1 scripts/gotest.sh 'planted bugs of clients' $(CONFORMANCE_LIMIT) ./clients/conformance/protocol ./clients/conformance/simple -- -run='^TestPlanted$$' -count=1 -v $(TEST_ARGS)
 
 # The packages whose hottest functions have limits.
-INSTRUCTIONS_PKGS := ./clients/go ./internal/engine/edgecodec ./clients/go/kafka/internal/fetch ./internal/engine/rounds \
+INSTRUCTIONS_PKGS := ./clients/go ./internal/engine/edgecodec ./clients/go/kafka/internal/fetch ./internal/engine/rounds ./internal/engine/slot \
   ./internal/engine/workingcopy ./internal/grpccodec ./internal/rows/fileformat ./internal/rows/messageformat \
   ./stateserver/backend/filesystem ./stateserver/connector/kafka ./stateserver/connector/postgres ./stateserver/shortcut
 

@@ -33,7 +33,8 @@ func (b *planner) runSubmitted(ctx context.Context) error {
 			boundedFiles = true
 		}
 		_, err = src.Spec()
-		b.graph.ForwardingSource(step.UID, src, edgeRowsOf(s), b.assignerOf(i))
+		form := slot.Forwarding{Keys: hasKeys(s), Listed: s.GetKafkaSource().GetWithHeaders()}
+		b.graph.ForwardingSource(step.UID, src, edgeRowsOf(s, form), form, b.assignerOf(i))
 		return err
 	})
 	if err != nil {
@@ -63,20 +64,19 @@ func (b *planner) assignerOf(source int) *rounds.Function {
 }
 
 // edgeRowsOf returns a reader whose rows are sent on an edge as raw bytes, without conversion.
-func edgeRowsOf(s *simplev1.Step) rounds.Reader {
-	k, keys := s.GetKafkaSource(), hasKeys(s)
-	decoded, headers := s.GetConnectorSource() != nil || k.GetProperties()[chain.FormatProperty] != "", k.GetWithHeaders()
+func edgeRowsOf(s *simplev1.Step, form slot.Forwarding) rounds.Reader {
+	decoded := s.GetConnectorSource() != nil || s.GetKafkaSource().GetProperties()[chain.FormatProperty] != ""
 	return func() func(*slot.Run, int) row {
 		var list []byte
 		return func(run *slot.Run, i int) (r row) {
 			r.Value = run.Value(i)
-			if keys {
+			if form.Keys {
 				r.Key = run.Key(i)
 			}
 			if why := run.Unreadable(i); why != nil || decoded && len(r.Value) > maxEdgeRow {
 				r.Value = markUnreadable(r.Value, why)
 			}
-			if headers {
+			if form.Listed {
 				list = appendNullable(appendHeaders(list[:0], run.Headers(i)), r.Value)
 				r.Value = list
 			}

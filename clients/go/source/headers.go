@@ -22,9 +22,15 @@ func (r Record) Headers() []Header {
 	return all
 }
 
+// MayHaveHeaders is a cheap test that is true for each record with headers, and for some others.
+func (b *Batch) MayHaveHeaders(i int) bool {
+	end := int(b.rows[i].ValueTo)
+	return len(b.headed) > 0 && uint(end) < uint(len(b.data)) && b.data[end] != 0 // there is a count, and it is not 0
+}
+
 // Headers returns the headers of record i, like [Record.Headers].
 func (b *Batch) Headers(i int) []Header {
-	if end := int(b.rows[i].ValueTo); len(b.headed) == 0 || uint(end) >= uint(len(b.data)) || b.data[end] == 0 { // there is no count, or it is 0
+	if !b.MayHaveHeaders(i) {
 		return nil
 	}
 	return Record{batch: b, row: int32(i)}.Headers()

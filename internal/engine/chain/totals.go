@@ -80,6 +80,12 @@ func (c *Counts) emitted(n *Node) (sum uint64) {
 	return sum
 }
 
+// AddOutput counts values that an operator with one output has emitted without the function from CountOutput.
+func (c *Counts) AddOutput(from *Node, values int) {
+	i := slices.IndexFunc(c.outputs, func(o *countedOutput) bool { return o.from == from })
+	c.values[c.outputs[i].index] += uint64(values)
+}
+
 // `blamed` returns the operator of this chain to which a failure in the code of operator uid is attributed.
 func (c *Counts) blamed(uid string) countedOperator {
 	for _, wanted := range []string{uid, c.senders[uid]} {

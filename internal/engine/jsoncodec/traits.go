@@ -8,11 +8,12 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 )
 
 // `traits` records the properties of a type that determine how its values are decoded and encoded.
 type traits struct {
-	of reflect.Type
+	address uintptr
 	// `flat` is nil unless the type is a flat struct.
 	flat *flatStruct
 	// `methods` is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of the
@@ -37,15 +38,25 @@ var (
 	recentTraits [251]atomic.Pointer[traits]
 )
 
+// addressOf returns a number that identifies a type: the first word of an interface value, which is cheaper to get than a reflect.Type.
+func addressOf[T any]() uintptr {
+	var pointer any = (*T)(nil)
+	return *(*uintptr)(unsafe.Pointer(&pointer))
+}
+
 func traitsOf[T any]() *traits {
-	typ := reflect.TypeFor[T]()
-	recent := &recentTraits[reflect.ValueOf(typ).Pointer()%uintptr(len(recentTraits))]
-	if t := recent.Load(); t != nil && t.of == typ {
+	address := addressOf[T]()
+	recent := &recentTraits[uint32(address)%uint32(len(recentTraits))]
+	if t := recent.Load(); t != nil && t.address == address {
 		return t
 	}
+	return findTraits(reflect.TypeFor[T](), address, recent)
+}
+
+func findTraits(typ reflect.Type, address uintptr, recent *atomic.Pointer[traits]) *traits {
 	known, found := knownTraits.Load(typ)
 	if !found {
-		t := &traits{of: typ, flat: newFlat(typ)}
+		t := &traits{address: address, flat: newFlat(typ)}
 		t.add(typ, map[reflect.Type]bool{})
 		known, _ = knownTraits.LoadOrStore(typ, t)
 	}

@@ -11,11 +11,19 @@ import (
 )
 
 // ForwardingSource adds a source for a job that was submitted directly by the job's program. The rows are sent unchanged on all
-// outgoing edges. If `assigner` is not nil, it supplies the timestamps from which watermarks are computed.
-func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, assigner *Function) {
+// outgoing edges. `form` describes the rows that `reader` makes of readable records. If `assigner` is not nil, it supplies the
+// timestamps from which watermarks are computed.
+func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, form slot.Forwarding, assigner *Function) {
 	n := g.graph.AddSource(uid, src)
 	g.takes[n] = func(b *chain.Builder) (take func(int) error, err error) {
-		take = passOn(b, b.Place(uid), reader())
+		var edges []*slot.SinkOutput
+		for _, e := range b.Runtime.Outputs() {
+			edges = append(edges, b.Runtime.EdgeOutput(e))
+		}
+		take = passOn(b, b.Place(uid), edges, reader())
+		if len(edges) == 1 {
+			b.Task.Scheduler.(*task).takeFollowing = passOnFollowing(b, n, edges[0], form)
+		}
 		if assigner != nil {
 			take, err = assigning(b.Context(n, false), assigner, reader(), take)
 		}
@@ -24,12 +32,8 @@ func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, a
 }
 
 // passOn returns the function that sends record i of the current run on all edges.
-func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) func(i int) error {
+func passOn(b *chain.Builder, here chain.Place, edges []*slot.SinkOutput, read func(*slot.Run, int) Row) func(i int) error {
 	tap := b.Task.Tap(b.Runtime.OperatorUID())
-	var edges []*slot.SinkOutput
-	for _, e := range b.Runtime.Outputs() {
-		edges = append(edges, b.Runtime.EdgeOutput(e))
-	}
 	return func(i int) error {
 		here.Enter()
 		run := b.Task.Run
@@ -43,6 +47,19 @@ func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) f
 			}
 		}
 		return nil
+	}
+}
+
+// passOnFollowing returns the function for task.takeFollowing.
+func passOnFollowing(b *chain.Builder, n *chain.Node, edge *slot.SinkOutput, form slot.Forwarding) func(from, to int) int {
+	tap := b.Task.Tap(n.UID)
+	return func(from, to int) int {
+		if tap.IsOpen() {
+			return from
+		}
+		next := edge.PutFollowing(b.Task.Run, from, to, form)
+		b.Task.Counts.AddOutput(n, next-from)
+		return next
 	}
 }
 

@@ -17,8 +17,10 @@ type task struct {
 	// number is Place.Chain.
 	number uint64
 	// `take` passes the i-th record of the run to the first operator.
-	take   func(i int) error
-	queues []*queue
+	take func(i int) error
+	// takeFollowing, if set, is called after `take` to take further records at once. It returns the index of the next record.
+	takeFollowing func(from, to int) int
+	queues        []*queue
 	// `sinks` lists the sinks that run in the program. In a job with checkpoints, these sinks receive rows at the end of each
 	// round.
 	sinks []*slot.Output
@@ -92,6 +94,9 @@ func (t *task) takeRecords(n, to int) (int, error) {
 			}
 		}
 		n++
+		if t.takeFollowing != nil {
+			n = t.takeFollowing(n, to)
+		}
 	}
 	return n, nil
 }

@@ -44,10 +44,10 @@ func (s *Schema) ConnectDecoder(reader *Schema, connect ConnectTypes) rows.Trans
 	if root.Type == "record" && target.Type == "record" { // as in Java, the outermost names need not match
 		value = d.record(root, target)
 	}
+	if root.Type == "bytes" && !root.isDecimal() { // Confluent's serializers write top-level bytes without a length
+		return func(dst, payload []byte) ([]byte, error) { return rows.AppendBytes(dst, payload), nil }
+	}
 	return func(dst, payload []byte) ([]byte, error) {
-		if root.Type == "bytes" && !root.isDecimal() { // Confluent's serializers write top-level bytes without a length
-			return rows.AppendBytes(dst, payload), nil
-		}
 		d.in, d.short, d.depth, d.skipped = d.pad(payload), false, 0, 0
 		dst, err := value(dst)
 		if d.short {

@@ -21,6 +21,9 @@ const (
 	magicGUID = 1 // by 16 bytes
 )
 
+// idPrefix is the size of a prefix with magicID.
+const idPrefix = 1 + 4
+
 const (
 	unknownFor = time.Minute // how long an unknown id is remembered
 	maxCached  = 64 << 20    // bytes of the cached schemas' text
@@ -61,11 +64,14 @@ type entry struct {
 }
 
 func (c *schemaCache) decode(ctx context.Context, topic string, dst, message, header []byte) (_ []byte, err error) {
+	if header == nil && c.isLast(topic, message) {
+		return c.last.decode(dst, message[idPrefix:])
+	}
 	if header != nil {
 		c.joined = append(append(c.joined[:0], header...), message...)
 		message = c.joined
 	}
-	n := 1 + 4
+	n := idPrefix
 	if len(message) > 0 && message[0] == magicGUID {
 		n = 1 + 16
 	}
@@ -83,6 +89,12 @@ func (c *schemaCache) decode(ctx context.Context, topic string, dst, message, he
 		return c.last.decodeWithinBudget(ctx, dst, message[n:])
 	}
 	return c.last.decode(dst, message[n:])
+}
+
+// isLast reports whether a message has the same short id as the previous one, and needs no memory from the budget.
+func (c *schemaCache) isLast(topic string, message []byte) bool {
+	return len(message) >= idPrefix && [idPrefix]byte(message) == [idPrefix]byte(c.lastID.id[:]) && message[0] == magicID &&
+		c.last != nil && c.last.footprint == nil && topic == c.lastID.topic
 }
 
 // `find` returns the entry of a schema that can be used, or else nil and an error.

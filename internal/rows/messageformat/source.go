@@ -144,8 +144,10 @@ func (d *Decoder) Decode(ctx context.Context, m *Message) (keep bool, err error)
 	if m.Value, err = d.value.decode(ctx, m.Topic, m.Value, m.ValueSchema); err != nil || d.unwrapper != nil && rows.Value(m.Value).IsNull() {
 		return false, err
 	}
-	if m.Key, err = d.key.decode(ctx, m.Topic, m.Key, m.KeySchema); err != nil {
-		return false, fmt.Errorf("the key (see key.format): %w", err)
+	if !d.key.isRaw() {
+		if m.Key, err = d.key.decode(ctx, m.Topic, m.Key, m.KeySchema); err != nil {
+			return false, fmt.Errorf("the key (see key.format): %w", err)
+		}
 	}
 	if d.unwrapper != nil {
 		key := m.Key

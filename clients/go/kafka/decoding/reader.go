@@ -104,11 +104,13 @@ func (r *reader) shrink() {
 // decodeNext decodes the next record and adds it to the batch. After an error, the same record is still the next one to decode.
 func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	from, i := &r.polled, r.done
-	split, headers := &r.splits[from.Split(i)], from.Headers(i)
+	split := &r.splits[from.Split(i)]
 	var m messageformat.Message // a literal would be built and then copied
 	m.Topic, m.Key, m.Value, m.TimestampMillis = split.Topic, from.Key(i), from.Value(i), from.TimestampMillis(i)
-	if headers != nil {
+	var headers []source.Header
+	if from.MayHaveHeaders(i) {
 		record := from.Record(i, split)
+		headers = record.Headers()
 		m.KeySchema, m.ValueSchema = record.Header(messageformat.KeySchemaHeader), record.Header(messageformat.ValueSchemaHeader)
 	}
 	if size := len(m.Key) + len(m.Value); size >= budget.LargeRecord {
