@@ -91,12 +91,8 @@ func (s *State) capture(c *capture) error {
 			return err
 		}
 	}
-	for state := range c.layout {
-		size, err := c.layout.measureTables(state)
-		if err != nil {
-			return err
-		}
-		c.bytes += size.bytes
+	if err := s.measureCut(c); err != nil {
+		return err
 	}
 	for _, t := range c.tables {
 		if known := t.tallies.Load(); known != nil {
@@ -104,6 +100,36 @@ func (s *State) capture(c *capture) error {
 		}
 	}
 	return s.alive()
+}
+
+// cutSize is the size of all states at a cut. `of` names the spans, changes and tables from which the size follows.
+type cutSize struct {
+	of    string
+	bytes int64
+}
+
+// measureCut sets the size of a cut. That reads thousands of entries, so a state that has not changed keeps its size.
+func (s *State) measureCut(c *capture) error {
+	of := fmt.Append(nil, c.meta.Spans)
+	for _, t := range c.trees {
+		of = fmt.Appendln(of, t.id, t.lastSeq)
+	}
+	for _, t := range c.tables {
+		of = fmt.Appendln(of, t.part)
+	}
+	if string(of) == s.lastSize.of {
+		c.bytes = s.lastSize.bytes
+		return nil
+	}
+	for state := range c.layout {
+		size, err := c.layout.measureTables(state)
+		if err != nil {
+			return err
+		}
+		c.bytes += size.bytes
+	}
+	s.lastSize = cutSize{string(of), c.bytes}
+	return nil
 }
 
 // `add` takes a Pebble checkpoint of a tree, using a temporary directory.

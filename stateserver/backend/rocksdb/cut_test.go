@@ -120,3 +120,22 @@ func TestBytes_Estimate(t *testing.T) {
 		t.Fatalf("another state has %d bytes, %d entries, %v", bytes, entries, err)
 	}
 }
+
+func TestCut_HasTheSizeOfItsState(t *testing.T) {
+	s, sizes := openState(t, newBackend(t), "a", testSpace()), []int64{}
+	for i, op := range []keyedstate.Op{keyedstate.OpAdd, keyedstate.OpDelete} {
+		sec := section(stInt)
+		sec.op(op, "key", []string{i64(1), ""}[i])
+		apply(t, s, sec)
+		for again := range 2 {
+			sn, err := s.Cut(uint64(1 + 2*i + again))
+			require.NoError(t, err)
+			s.settle()
+			sizes = append(sizes, sn.(*snapshot).Bytes())
+			sn.Release()
+		}
+	}
+	if sizes[0] == 0 || sizes[1] != sizes[0] || sizes[2] != 0 || sizes[3] != 0 {
+		t.Errorf("two cuts with a key and two without it have the sizes %v", sizes)
+	}
+}

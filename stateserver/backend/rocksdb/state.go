@@ -48,9 +48,10 @@ type State struct {
 	sizes   []size // by index in cfg.States
 	next    []size // scratch memory
 
-	taking *capture   // the newest cut, or nil once it has been captured
-	upload sync.Mutex // held while a snapshot is written
-	early  earlyUploads
+	taking   *capture   // the newest cut, or nil once it has been captured
+	lastSize cutSize    // of the newest cut that was measured
+	upload   sync.Mutex // held while a snapshot is written
+	early    earlyUploads
 }
 
 // `configure` initializes the fields that depend on the named states.
