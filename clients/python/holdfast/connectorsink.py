@@ -215,7 +215,7 @@ class RowOutlet:
     def room(self) -> int:
         return 0 if any(tap.is_open for tap in self._taps) else self._output.room()
 
-    def put_all(self, cells: list[Any], keys: list[Any], records: list[int], came: Came) -> None:
+    def put_all(self, cells: list[Any], keys: list[Any], records: Sequence[int], came: Came) -> None:
         for slot in self._slots:
             self._task.totals.counts[slot] += len(cells)
         self._output.put_all(cells, came.times if self._task.event_time else ())

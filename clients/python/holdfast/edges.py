@@ -268,7 +268,7 @@ class EdgeStage(Stage):
     def encoder(self, kind: type) -> Each:
         return self._codec.holder(kind)  # type: ignore[union-attr]
 
-    def put_all(self, cells: list[Any], keys: list[Any], records: list[int], came: Came) -> None:
+    def put_all(self, cells: list[Any], keys: list[Any], records: Sequence[int], came: Came) -> None:
         if keys:
             keys, _, _ = self.task.for_all(self._held_keys, self._held_key, keys, records, self._to_uid)
         self.values, self.keys = cells, keys

@@ -10,7 +10,7 @@ from typing import Any
 
 from ._proto import operator_pb2 as pb
 from .codec import split
-from .headstart import HeadStart
+from .headstart import PATIENCE, HeadStart
 from .inputs import Inputs
 from .poller import Batch, Poller
 from .positions import Split
@@ -146,6 +146,8 @@ class EventTime:
         self._keeper: Timekeeper = task.time
         self._task, self._link, self._inbox, self._flush = task, link, inbox, flush
         self._source = SourceTimes(task, poller, link, start) if task.event_time and isinstance(poller, Poller) else None
+        self._head_start, self._began = start, time.monotonic()
+        self._loads = task.follows_nodes and task.is_table  # the nodes are reading the table whose rows this chain gets
         self._passed: pb.WatermarkPassed | None = None  # the newest
         self._advancing = False  # set while the timers of a watermark fire
         self._keeper.events = inbox.events
@@ -169,6 +171,7 @@ class EventTime:
         if self._source is not None:
             self._source.take(mark)
         self._advancing = True
+        self._loads &= mark.tables_loading
         data_time = mark.data_time_ms if mark.HasField("data_time_ms") else None
         self._keeper.has_room = not mark.state_near_limit
         self._keeper.tables_ended |= mark.tables_ended
@@ -189,6 +192,8 @@ class EventTime:
         """Notes the timestamps of processed records of the current batch."""
         if self._source is not None:
             self._source.note(start, stop)
+        elif self._loads:
+            self._head_start.extend(self._began)
 
     def revise(self) -> None:
         """Emits the revisions that the records of a batch have asked for."""
@@ -226,13 +231,19 @@ class EventTime:
     def wait(self) -> float | None:
         """Returns the seconds until work is due even if no message arrives."""
         waits: list[float] = [self._source.wait()] if self._source is not None else []
+        if self._yields_to_tables():
+            waits.append(PATIENCE / 4)
         if (due := self._keeper.next()) <= END_OF_TIME:
             waits.append(max((due - self._task.copy.host_ms()) / 1000, 0.001))
         return min(waits, default=None)
 
     def paused(self) -> bool:
         """Reports whether the source must pause reading."""
-        return self._source is not None and self._source.waits()
+        return self._source.waits() if self._source is not None else self._yields_to_tables()
+
+    def _yields_to_tables(self) -> bool:
+        """Reports whether a chain that gets a stream from the nodes waits for a table."""
+        return self._task.follows_nodes and not self._task.is_table and self._head_start.lasts()
 
     def ended(self) -> bool:
         """Reports whether the final watermark has passed, if the job uses event time."""

@@ -82,6 +82,7 @@ class Node:
     annotated: Any = None  # the type of the values, according to the annotation of the function
     watermarks: WatermarkStrategy | None = None  # the watermark strategy of a source, if set
     assigner: Any = None  # assigns timestamps to the source's records from this operator's output
+    follows_nodes: bool = False  # it takes the records of a source that the nodes read
     is_table: bool = False  # a source that is read to its end before time advances
     enter: Callable[[Task], None] | None = None  # builds the chain of a source whose records the program does not deserialize
     follows: Node | None = None  # for the source of a topic between two parts, the topic's sink
@@ -162,6 +163,8 @@ class Node:
             if edge.operator_uid != self.uid or edge.input >= len(self.inputs):
                 raise JobProgramError(f"operator {edge.operator_uid!r} has no input {edge.input} in this program")
             given = self.inputs[edge.input]
+            if self.follows_nodes:
+                task.follows_nodes, task.is_table = True, given.node.is_table
             slot = task.totals.slot()
             self.takes(task, slot)
             take = _counted(task, slot, self.build(task, given, None), True)  # type: ignore[misc]

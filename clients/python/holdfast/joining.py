@@ -126,7 +126,7 @@ class Joining(Builtin):
             encoded.fill(results, outlet, inbox)
             self._counts[self._emitted] += len(encoded.cells)
             if encoded.cells:
-                outlet.put_all(encoded.cells, encoded.keys, encoded.select(records), Came(*map(encoded.select, came)))
+                outlet.put_all(encoded.cells, encoded.keys, encoded.select(records), Came._make(map(encoded.select, came)))
             done = encoded.count()
             if encoded.left_over is None:
                 return done

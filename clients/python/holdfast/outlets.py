@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from types import GeneratorType
 from typing import Any, Protocol
@@ -26,7 +26,7 @@ class Outlet(Protocol):
     def encoder(self, kind: type) -> Each:
         """Returns the function that encodes a result of a class, as bytes or as text."""
 
-    def put_all(self, cells: list[Any], keys: list[Any], records: list[int], came: Came) -> None:
+    def put_all(self, cells: list[Any], keys: list[Any], records: Sequence[int], came: Came) -> None:
         """Emits results whose values fit into the current batch."""
 
 
@@ -43,10 +43,10 @@ class Encoded:
         """Returns the number of records that are done."""
         return len(self.cells) + len(self.empty)
 
-    def select(self, column: Iterable[Any]) -> list[Any]:
+    def select(self, column: Sequence[Any]) -> Sequence[Any]:
         """Given an item for each record, returns the items of the records that have a cell."""
         if not self.empty:
-            return list(column)[: len(self.cells)]
+            return column[: len(self.cells)]
         empty = set(self.empty)
         return [item for position, item in zip(range(self.count()), column) if position not in empty]
 

@@ -60,6 +60,7 @@ def take_records(env: Graph, source: Node) -> Node:
     if isinstance(source.source, ConnectorSource):
         source.source = source.source.of_type(source.row_type)
     node.read([Input(source, crossing=_reading(source, False))])
+    node.follows_nodes = True
     node.build = lambda task, given, behind: node.connect(task, None)
     return node
 

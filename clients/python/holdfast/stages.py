@@ -33,6 +33,7 @@ RunMany = Callable[["Stage", int, int, Any], int]
 
 PIECE = 512  # how many records' decoded values fit into the CPU cache
 FEWEST_COMBINED = 4  # values
+KEYS_CHECKED = 16  # the key function is called again for one in this many batches from other subtasks
 UNCOMBINED = 16  # after a batch fails to combine, this many batches go value by value
 
 log = logging.getLogger("holdfast")
@@ -62,6 +63,7 @@ class Stage:
         self.keyless = operator.keyed and selector is None
         self.call: Each = nothing
         self.routed = False  # its values come from other subtasks, which computed the keys
+        self._batches = 0  # of routed values with text keys
         self._told = False  # whether an inconsistent key function was reported
         self.whole = False  # it takes a KeyedBatch at a time
         self.simple = False  # it has one table, and currently one value per record
@@ -124,6 +126,8 @@ class Stage:
         if (selector := self.selector) is arrived:
             first, given = self.task.origins.first, self.task.arrived
             self.keys = self.operator.keys.column([given[first + record] for record in records])
+        elif (sent := self._sent_text_keys()) is not None:
+            self.keys = sent
         elif selector is not None:
             keys = self.operator.keys
             self.keys, self.values, self.records = self.task.for_all(
@@ -135,6 +139,18 @@ class Stage:
         if self.grouped:
             partitions = self.task.partitions
             self.keys = [(partitions[record], key) for record, key in zip(self.records, self.keys)]
+
+    def _sent_text_keys(self) -> list[str] | None:
+        """Returns the keys by which a whole batch was routed here, if they are known to be ASCII texts. Now and then it returns
+        None anyway, so that an inconsistent key function is still noticed."""
+        if not self.routed or self.selector is None or self.operator.keys.plain_text is None or self.task.tolerance is not None:
+            return None
+        self._batches += 1
+        batch = self.task.routed
+        if self._batches % KEYS_CHECKED == 1 or len(batch.key_lengths) != len(self.records) or not batch.keys.isascii():
+            return None
+        lengths = [length - 1 for length in batch.key_lengths]
+        return None if -1 in lengths else split(lengths, batch.keys.decode())
 
     def _take_routed_keys(self) -> None:
         """Makes values keep the keys by which they were routed here. The key function was called again only to learn the keys'

@@ -123,6 +123,7 @@ class Task:
         self.time, self.at = Timekeeper(self, lambda *args: self.ask_due(*args)), None
         self.event_time = assign.event_time
         self.is_table = assign.loads_table  # its source is read to the end before time advances
+        self.follows_nodes = False  # its records come straight from a source that the nodes read
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def tolerate(self, tolerance: Tolerance) -> None:

@@ -94,6 +94,24 @@ def test_a_value_keeps_the_key_by_which_it_was_sent(run, caplog):
     assert "keys: the function of key_by gave one value two different keys" in caplog.text
 
 
+@pytest.mark.parametrize("word", ["b", "é", ""])
+def test_text_keys_are_mostly_taken_from_the_batch(run, word):
+    asked = []
+
+    def build(env, source, results):
+        keyed = env.from_source(source).key_by(lambda text: (asked.append(text), text[1:])[1])
+        keyed.process(lambda text, ctx: [(text, ctx.get_current_key())], uid="keys").map(results.put).print()
+
+    running = run(build, "-a", f"-{word}")
+    moved = put_out(running.assign("source", outputs=[edge(3, "keys", "source")]), 2)
+    stream = running.assign("keys", inputs=[edge(3, "keys", "source")])
+    asked.clear()
+    for seq in range(1, 11):
+        stream.send(input=dict(input_seq=seq, edge_id=3, batch=moved))
+        running.put_out(("-a", "a"), (f"-{word}", word))
+    assert len(asked) == (4 if word.isascii() else 20)
+
+
 def with_note():
     order = Order([])
     order.note = "urgent"
