@@ -54,7 +54,7 @@ func (f *flusher) dirty() bool {
 func (f *flusher) reset() { f.active, f.dirtySince = false, time.Time{} }
 
 // `full` reports whether some changes must be flushed before the next record may be processed.
-func (f *flusher) full() bool { return f.store.UnflushedBytes() >= f.mostBytes }
+func (f *flusher) full() bool { return f.store.ChangedBytes() >= f.mostBytes }
 
 // `due` returns the time by which the oldest change must be flushed.
 func (f *flusher) due() (time.Time, bool) {

@@ -79,6 +79,9 @@ func (e Entry) Splice(from, to int, b []byte) {
 	if e.gen <= s.sealedGen || e.valueLen != beyond || size <= inlineValue || s.journal != nil {
 		s.scratch = append(append(append(s.scratch[:0], value[:from]...), b...), value[to:]...)
 		e.Put(s.scratch)
+		if kept := size - len(b); kept > pieceBytes && s.journal == nil {
+			s.noteResent(e.line, kept)
+		}
 		return
 	}
 	o := e.spill()

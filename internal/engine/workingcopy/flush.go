@@ -169,6 +169,7 @@ func (f *frameBuilder) take(e Entry) bool {
 	e.seq = f.seq
 	if newest {
 		s.unflushed -= e.cost()
+		s.forgetResent(e.line)
 		e.gen = 0
 	}
 	e.takeOld()

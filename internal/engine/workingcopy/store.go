@@ -32,7 +32,10 @@ type Store struct {
 	parts        []*Part // wanted parts of divided lists, maps and values
 	// `sent` holds, for each value that is sent in pieces, the number of bytes sent so far.
 	sent map[*line]int
-	hand hand
+	// `resent` holds, for each large value with unflushed splices, the old bytes that its flush sends again. resentBytes is their sum.
+	resent      map[*line]int
+	resentBytes int
+	hand        hand
 	// `evictions` counts the calls of Evict that found the store full.
 	evictions    uint32
 	keepsHotMaps bool
@@ -89,6 +92,25 @@ func (s *Store) Ack(seq uint64) {
 
 // UnflushedBytes returns the size of the keys and values of the changes that are not in a frame yet.
 func (s *Store) UnflushedBytes() int { return s.unflushed }
+
+// ChangedBytes is like UnflushedBytes, but leaves out the unchanged parts of large values that were spliced, up to half the store's size.
+// If those counted, a few such values would force a flush after every change to them.
+func (s *Store) ChangedBytes() int { return s.unflushed - min(s.resentBytes, s.maxBytes/2) }
+
+func (s *Store) noteResent(l *line, bytes int) {
+	if s.resent == nil {
+		s.resent = map[*line]int{}
+	}
+	s.resentBytes += bytes - s.resent[l]
+	s.resent[l] = bytes
+}
+
+func (s *Store) forgetResent(l *line) {
+	if s.resentBytes > 0 {
+		s.resentBytes -= s.resent[l]
+		delete(s.resent, l)
+	}
+}
 
 // Bytes returns the approximate memory usage of the working copy.
 func (s *Store) Bytes() int { return s.bytes }
