@@ -351,7 +351,7 @@ func (a *Assignment) Published(_ context.Context, id uint64) error {
 			l.s.Published, l.s.PublishedHash = id, nil
 		}
 		for _, u := range l.units {
-			if u.ID == id {
+			if u.ID == l.s.Published { // a fenced publisher may record an older unit late
 				l.s.PublishedHash = u.SequenceHash[:]
 			}
 		}
