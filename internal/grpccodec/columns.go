@@ -125,7 +125,7 @@ func unpackColumn(to *holdfastv1.OutputBatch, number protowire.Number, packed []
 	return unpack(&to.RecordOffsets, packed)
 }
 
-// `continued` has the bit of each byte that says that a varint goes on.
+// `continued` selects the highest bit of each byte. In a varint, that bit is set in every byte but the last.
 const continued = 0x8080808080808080
 
 // countVarints returns the number of varints that end in b.
