@@ -40,7 +40,8 @@ DIRTY_BYTES = 16 << 20  # the size of unsent changes at which processing pauses 
 DRAIN_SECONDS = 3.0
 REPORTS_FOR = 60.0  # for at least this many seconds, an attempt that announces records keeps doing so
 BETWEEN_RECORDS = (
-    "barrier", "checkpoint_complete", "checkpoint_aborted", "add_splits", "stop", "slow", "full", "batch", "timers",
+    "barrier", "checkpoint_complete", "checkpoint_aborted", "add_splits", "stop", "slow", "full", "batch", "withdrawals",
+    "timers",
 )
 
 
@@ -481,6 +482,8 @@ class Attempt:
             self.end_batch()
             self.task.published.send_soon()
         elif kind == "batch":
+            self.task.published.send_complete()
+        elif kind == "withdrawals":
             self.task.published.send()
         elif kind == "heartbeat_echo":
             self._heard = max(self._heard, body.sequence)

@@ -60,7 +60,7 @@ def shallow_copier(value: Any) -> Callable[[], Any] | None:
     copier = _COPIERS.get(kind) or _COPIERS.setdefault(kind, _copier(value))
     if kind is dict or kind is list:
         return value.copy if _fixed(value.values() if kind is dict else value) else None
-    if _fixed([value]) or copier is _tuple and _fixed(value):
+    if kind in UNCHANGING and _fixed([value]) or copier is _tuple and _fixed(value):
         return partial(_same, value)
     if copier is _fields and _fixed(value.__dict__.values()):
         return _maker(kind, value.__dict__)

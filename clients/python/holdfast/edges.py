@@ -98,12 +98,22 @@ class EdgeOutput(Output):
                 del column[length:]
 
     def send(self) -> None:
-        """Sends the records that were emitted since the last call."""
+        """Sends all records."""
+        self.send_complete()
         if self.rows:
-            batches = [self._columns(start, end) for start, end in pairwise([0, *self._ends, len(self.rows)]) if start < end]
+            batch = self._columns(0, len(self.rows))
             self._clear()
-            for i, batch in enumerate(batches, 1):
-                self._published.emit(pb.SinkOutput(edge_id=self._edge.id, batch=batch), full=i < len(batches))
+            self._published.emit(pb.SinkOutput(edge_id=self._edge.id, batch=batch))
+
+    def send_complete(self) -> None:
+        """Sends the complete batches, and keeps the records of the newest."""
+        if self._ends:
+            batches = [self._columns(start, end) for start, end in pairwise([0, *self._ends]) if start < end]
+            for column in (self.rows, self._keys, self._targets, *self._came):
+                del column[: self._ends[-1]]
+            self._ends = []
+            for batch in batches:
+                self._published.emit(pb.SinkOutput(edge_id=self._edge.id, batch=batch), full=True)
 
     def _columns(self, start: int, end: int) -> pb.OutputBatch:
         count, keys = end - start, b""
@@ -135,7 +145,10 @@ class EdgeWithdrawals(Output):
     def add(self, withdrawal: Withdrawal) -> None:
         self.rows.append(withdrawal)
         if len(self.rows) == WITHDRAWALS:
-            self._inbox.put(None, "batch")
+            self._inbox.put(None, "withdrawals")
+
+    def send_complete(self) -> None:
+        """Sends nothing, because a withdrawal must not overtake a value that the edge still keeps."""
 
     def send(self) -> None:
         rows, self.rows = self.rows, []

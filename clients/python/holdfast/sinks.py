@@ -219,7 +219,7 @@ class Published:
 
     def __init__(self, assign: pb.Assign, window: Window, link: Link, inbox: Inbox) -> None:
         self.ids = {sink.operator_uid: sink.id for sink in assign.sinks}
-        self.outputs: list[Any] = []  # each with `send`, and as long as what it has
+        self.outputs: list[Any] = []  # each has `send`, `send_complete`, and its number of records as its length
         self.sent = self.kept = 0
         self.moves = False  # some of the output goes to other subtasks
         self.pace = BatchPace()
@@ -256,6 +256,11 @@ class Published:
         for output in self.outputs:
             output.send()
         self._sent_at = time.monotonic()
+
+    def send_complete(self) -> None:
+        """Sends only the batches that have no more room. Otherwise each would be followed by a message with a single record."""
+        for output in self.outputs:
+            output.send_complete()
 
     def send_soon(self) -> None:
         """Sends the output for other subtasks, which would otherwise wait for as long as there is more input (14.3)."""
@@ -368,10 +373,22 @@ class HostOutput(Output):
         return 1 + sum(24 + 4 * len(name) + len(cell or b"") for name, cell in record.headers)
 
     def send(self) -> None:
-        """Sends the records that were emitted since the last call."""
+        """Sends all records."""
+        self.send_complete()
         if self.rows:
-            batches = [self._columns(start, end) for start, end in pairwise([0, *self._ends, len(self.rows)]) if start < end]
+            batch = self._columns(0, len(self.rows))
             self._clear()
+            self._published.emit(pb.SinkOutput(sink_id=self._id, batch=batch))
+
+    def send_complete(self) -> None:
+        """Sends the complete batches, and keeps the records of the newest."""
+        if self._ends:
+            batches = [self._columns(start, end) for start, end in pairwise([0, *self._ends]) if start < end]
+            kept = range(self._ends[-1], len(self.rows))
+            self._times = {i - kept.start: self._times[i] for i in kept if i in self._times}
+            self._special = {i - kept.start: self._special[i] for i in kept if i in self._special}
+            del self.rows[: kept.start], self._values[: kept.start]
+            self._ends = []
             for batch in batches:
                 self._published.emit(pb.SinkOutput(sink_id=self._id, batch=batch))
 

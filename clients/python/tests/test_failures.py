@@ -300,6 +300,20 @@ def test_published_output_of_a_failed_record_never_leaves():
     assert [len(values) for values in sent[-2:]] == [200_000, 100_000]
 
 
+def test_a_complete_batch_leaves_without_the_record_that_did_not_fit():
+    output, sent, inbox = HostOutput("sink", ["out", "other"], lambda value: value), [], Inbox()
+    link = SimpleNamespace(send=lambda message: sent.append(message.sink_output.batch))
+    output.open(Published(pb.Assign(sinks=[dict(operator_uid="sink", id=1)]), SimpleNamespace(limits=LIMITS), link, inbox), inbox)
+    output._put_timed(b"a", b"a" * 200_000, 1)
+    output.put(hf.ProducerRecord(b"b" * 200_000, b"b", "other", timestamp=2))
+    output._put_timed(b"c", b"c", 3)
+    output.send_complete()
+    assert [batch.keys for batch in sent] == [b"a"]
+    output._put_timed(b"d", b"d", 4)
+    output.send()
+    assert [(batch.keys, batch.timestamps_ms, batch.topics) for batch in sent] == [(b"a", [1], []), (b"bcd", [2, 3, 4], [1, 0, 0])]
+
+
 def test_failure_in_one_branch_undoes_the_others():
     def build(stream, job):
         stream.key_by(str).flat_map(counter).print()

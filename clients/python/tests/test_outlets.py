@@ -85,7 +85,8 @@ class Chain:
             done = task.run(done, len(values), self.inbox.events)
             stops.append(done)
             self.inbox.events.clear()
-            task.published.send()
+            task.published.send_complete()
+        task.published.send()
         return stops[:-1]
 
     def output(self):
@@ -117,6 +118,13 @@ def test_results_have_their_times_origins_and_counts(chains, how):
     assert loop.task.totals.counts == single.task.totals.counts
     for column in "origins", "record_offsets", "keys":
         assert [getattr(batch, column) for batch in loop.batches] == [getattr(batch, column) for batch in single.batches]
+
+
+def test_only_the_last_batch_has_room_left(chains):
+    for chain in chains(lambda n, row: {"n": n, "text": "x" * (BATCH_BYTES // 11)}):
+        chain.send("numbers", range(35))
+        assert [len(batch.value_lengths) for batch in chain.batches] == [10, 10, 10, 5]
+        assert [(result["n"], time) for result, time in chain.output()] == [(n, 1000 + n) for n in range(35)]
 
 
 def test_a_function_may_change_its_row_and_fill_the_same_result_again(chains):
