@@ -315,6 +315,14 @@ func completedCheckpoint(j jobState) *holdfastv1.Checkpoint {
 	return nil
 }
 
+// CheckpointedBytes returns the size of a job's state at its newest completed checkpoint, or 0 if there is none.
+func CheckpointedBytes(j jobState) (bytes uint64) {
+	for _, a := range completedCheckpoint(j).GetAcks() {
+		bytes += a.StateBytes
+	}
+	return bytes
+}
+
 // `remembered` looks up a pending, completed or aborted checkpoint by its id.
 func remembered(j jobState, id uint64) *holdfastv1.Checkpoint {
 	if j.Pending.GetId() == id {

@@ -21,6 +21,8 @@ type crowd struct {
 	behind string
 	// deaf, if not nil, has the streams whose first request to move was lost.
 	deaf map[string]bool
+	// stateBytes is the size that each subtask with state on its host reports at a checkpoint.
+	stateBytes uint64
 }
 
 func newCrowd(t testing.TB, jobs int, change func(*holdfastv1.JobSpec) *holdfastv1.JobSpec) *crowd {

@@ -25,7 +25,9 @@ func (c *crowd) work(d time.Duration) {
 					c.Must(coordinator.Load(v.ID, v.Token, 1, true))
 				case v.Pending == nil:
 				case v.OnHost:
-					c.Must(coordinator.AckOnHost(coordinator.HostAck(v.ID, v.Token, v.Pending.ID, v.Pending.Base)))
+					ack := coordinator.HostAck(v.ID, v.Token, v.Pending.ID, v.Pending.Base)
+					ack.StateBytes = c.stateBytes
+					c.Must(coordinator.AckOnHost(ack))
 				default:
 					c.Must(coordinator.Ready(v.ID, v.Token, v.LastSeq+1, v.Pending.ID, 100))
 				}
@@ -99,6 +101,26 @@ func TestRebalance_RegionsAreSpreadAndThenStay(t *testing.T) {
 		t.Errorf("the nodes have %v subtasks", n)
 	}
 	c.staysPut(time.Minute)
+}
+
+func TestRebalance_ASmallJobIsSpreadOnceItsStateIsLarge(t *testing.T) {
+	c := newCrowd(t, 0, asIs)
+	c.SetVersion(coordinator.MaxVersion)
+	spec := coordinator.OnDisk(coordinator.WideSpec(t))
+	c.Must(coordinator.SubmitNormalized(spec, "job"))
+	c.Must(coordinator.Splits("job", 100, 100))
+	c.join("n1", "job", "first", coordinator.WideSubtasks)
+	c.stateBytes = 100 << 20
+	c.work(time.Second)
+	c.staysPut(time.Minute)
+
+	c.stateBytes = 110 << 20
+	c.work(time.Minute)
+	if got := slices.Sorted(maps.Values(c.subtasksBy(byNode))); !slices.Equal(got, []int{1, 2, 2}) {
+		t.Errorf("the nodes have %v subtasks, want 1, 2 and 2", got)
+	}
+	c.staysPut(time.Minute)
+	c.unharmed()
 }
 
 func TestRebalance_NothingPausesBelowVersion8(t *testing.T) {

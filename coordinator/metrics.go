@@ -227,12 +227,12 @@ func jobMetrics(j jobState) []prometheus.Metric {
 	if c == nil {
 		return append(out, gauge(newestDesc, float64(j.CreatedMs)/1000))
 	}
-	bytes, inFlight, delay, alignment := uint64(0), uint64(0), uint64(0), uint64(0)
+	inFlight, delay, alignment := uint64(0), uint64(0), uint64(0)
 	for _, a := range c.Acks {
-		bytes, inFlight = bytes+a.StateBytes, inFlight+a.InFlightBytes
+		inFlight += a.InFlightBytes
 		delay, alignment = max(delay, a.Times.GetStartDelayUs()), max(alignment, a.Times.GetAlignmentUs())
 	}
-	return append(out, gauge(newestDesc, float64(c.EndedMs)/1000), gauge(newestBytesDesc, float64(bytes)),
+	return append(out, gauge(newestDesc, float64(c.EndedMs)/1000), gauge(newestBytesDesc, float64(CheckpointedBytes(j))),
 		gauge(startDelayDesc, float64(delay)/1e6), gauge(alignmentDesc, float64(alignment)/1e6), gauge(inFlightDesc, float64(inFlight)))
 }
 
