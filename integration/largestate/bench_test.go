@@ -95,7 +95,7 @@ func (x *turn) steady(checkpoint func(), pids ...int) {
 	x.await(4, "FIRST", time.Time{})
 	checkpoint()
 	x.t.Logf("filled in %.0f s", time.Since(began).Seconds())
-	<-time.After(*window / 2)
+	<-time.After(*window * 3 / 2) // compactions catch up, and Holdfast spreads the state over its nodes
 	before, err := machine.ProcessorTime(pids...)
 	x.RecordsPerSecond = x.rate(time.Now(), *window)
 	after, err2 := machine.ProcessorTime(pids...)
