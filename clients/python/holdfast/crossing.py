@@ -240,6 +240,35 @@ class Pickled:
             ) from error
 
 
+class Reread(Pickled):
+    """Encodes the rows of a source on the nodes that go straight to other subtasks. With `as_read`, a row travels as the JSON
+    from which it was read, and the receiver reads it again. That is cheaper than pickling and unpickling it."""
+
+    # An older client takes this for a pickle of a class that it lacks. It therefore fails, and never takes the row for text.
+    MARK = b"\x80\x05choldfast\nJsonRow\n"
+
+    def __init__(self, origin: str, read_all: Callable[[list[Any]], list[Any]], as_read: bool) -> None:
+        super().__init__(origin)
+        self._read_all, self.as_read = read_all, as_read
+
+    def hold_rows(self, rows: Iterable[bytes]) -> list[bytes]:
+        return list(map(self.MARK.__add__, rows))
+
+    def give_all(self, held: list[Any]) -> list[Any]:
+        if set(map(type, held)) == {bytes}:
+            rows = sum(map(bytes.startswith, held, repeat(self.MARK)))
+            if rows == len(held):
+                return self._read_all(list(map(bytes.removeprefix, held, repeat(self.MARK))))
+            if rows == 0:
+                return super().give_all(held)
+        return list(map(self.give, held))
+
+    def give(self, held: Any) -> Any:
+        if type(held) is bytes and held.startswith(self.MARK):
+            return self._read_all([held.removeprefix(self.MARK)])[0]
+        return super().give(held)
+
+
 class Typed:
     """Encodes values of a declared type, using the same encoding as state."""
 

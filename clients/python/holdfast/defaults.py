@@ -4,7 +4,7 @@ for the default. The field is then missing from `vars`, and from the JSON that m
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from itertools import chain
 from typing import Any, get_origin
@@ -35,15 +35,29 @@ def set_defaults(values: list[Any]) -> None:
             set_defaults(parts)
 
 
-def has_class_defaults(info: Any, seen: set[int] | None = None) -> bool:
+def has_class_defaults(info: Any) -> bool:
     """Reports whether a type, as described by `msgspec.inspect`, contains a dataclass with such defaults at any depth."""
-    seen = set() if seen is None else seen
-    if id(info) in seen or not isinstance(info, (msgspec.inspect.Type, msgspec.inspect.Field, tuple)):
-        return False
-    seen.add(id(info))
-    if isinstance(info, msgspec.inspect.DataclassType) and _fields_of(get_origin(info.cls) or info.cls)[0]:
-        return True
-    return any(has_class_defaults(part, seen) for part in (info if isinstance(info, tuple) else msgspec.structs.astuple(info)))
+    classes = [part.cls for part in _described(info, set()) if isinstance(part, msgspec.inspect.DataclassType)]
+    return any(_fields_of(get_origin(kind) or kind)[0] for kind in classes)
+
+
+def runs_user_code(info: Any) -> bool:
+    """Reports whether decoding such a type calls the program's code, which may give another result each time."""
+    for part in _described(info, set()):
+        if isinstance(part, msgspec.inspect.CustomType) or hasattr(getattr(part, "cls", None), "__post_init__"):
+            return True
+        if isinstance(part, msgspec.inspect.Field) and part.default_factory not in (msgspec.NODEFAULT, list, dict, set):
+            return True
+    return False
+
+
+def _described(info: Any, seen: set[int]) -> Iterator[Any]:
+    """Yields the description of a type, and those of its fields and parts at any depth."""
+    if id(info) not in seen and isinstance(info, (msgspec.inspect.Type, msgspec.inspect.Field, tuple)):
+        seen.add(id(info))
+        yield info
+        for part in info if isinstance(info, tuple) else msgspec.structs.astuple(info):
+            yield from _described(part, seen)
 
 
 @lru_cache(1024)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from itertools import accumulate, pairwise, repeat
 from operator import add
 from typing import Any
 
 from ._proto import operator_pb2 as pb
-from .crossing import Crossing, Pickled
+from .crossing import Crossing, Pickled, Reread
 from .errors import USER_CODE, TooLargeError, blame
 from .keys import Keys
 from .operators import Operator
@@ -198,7 +199,8 @@ class EdgeStage(Stage):
             targets, values, records = task.for_all(self._all_targets, self._target, values, records, self._edge.from_uid)
         if self.selector is not None:
             keys, values, records = task.for_all(self._all_keys, self._key, values, records, self._edge.operator_uid)
-        held, kept, records = task.for_all(self._hold_all, self._hold, values, records, self._edge.from_uid)
+        hold_all = partial(self._hold_all, records)
+        held, kept, records = task.for_all(hold_all, self._hold, values, records, self._edge.from_uid)
         if len(kept) < len(values):  # some cannot go
             keys = [] if self.selector is None else self._all_keys(kept)
             targets = [] if self._partitioner is None else self._all_targets(kept)
@@ -323,8 +325,12 @@ class EdgeStage(Stage):
         if size > limit:
             raise TooLargeError(f"a key has {size} bytes, but at most {limit} are allowed")
 
-    def _hold_all(self, values: list[Any]) -> list[Any]:
-        held = self._codec.hold_all(values)
+    def _hold_all(self, records: Sequence[int], values: list[Any]) -> list[Any]:
+        codec = self._codec
+        if isinstance(codec, Reread) and codec.as_read and self._partitioner is None:
+            held = codec.hold_rows(map(self.task.batch.__getitem__, records))
+        else:
+            held = codec.hold_all(values)
         if max(_sizes(held), default=0) > BATCH_BYTES:
             list(map(self._check, held, values))
         return held

@@ -12,7 +12,7 @@ from ._proto import operator_pb2 as pb
 from .asynccalls import AsyncMap
 from .codec import Codec
 from .copies import copied, copied_all
-from .crossing import Crossing, Head, Pickled, Typed, arrived
+from .crossing import Crossing, Head, Pickled, Reread, Typed, arrived
 from .edges import EdgeStage, OriginStage
 from .errors import JobProgramError
 from .flow import Flow, plan
@@ -83,6 +83,7 @@ class Node:
     watermarks: WatermarkStrategy | None = None  # the watermark strategy of a source, if set
     assigner: Any = None  # assigns timestamps to the source's records from this operator's output
     follows_nodes: bool = False  # it takes the records of a source that the nodes read
+    reread: Reread | None = None  # of such an operator, the encoding of its rows for other subtasks
     is_table: bool = False  # a source that is read to its end before time advances
     enter: Callable[[Task], None] | None = None  # builds the chain of a source whose records the program does not deserialize
     follows: Node | None = None  # for the source of a topic between two parts, the topic's sink
@@ -286,7 +287,9 @@ def crossing(given: Input) -> Crossing:
     if given.crossing is not None:
         return given.crossing
     uid, type_ = given.node.uid, given.tag.type if given.tag else given.node.type
-    return Pickled(uid) if type_ is None else Typed(uid, type_)
+    if type_ is not None:
+        return Typed(uid, type_)
+    return given.node.reread or Pickled(uid)
 
 
 def _counted(task: Task, slot: int, out: Any, in_batches: bool) -> Any:

@@ -12,7 +12,7 @@ import msgspec
 
 from .changes import ABSENT, Change, changed_type
 from .columns import columns_of
-from .defaults import has_class_defaults, set_defaults
+from .defaults import has_class_defaults, runs_user_code, set_defaults
 from .errors import JobProgramError, UnreadableError
 from .rowforms import make_row_model, respelled, without_union_tags
 from .schemas import NO_VALUE, WithGaps, is_model
@@ -66,6 +66,7 @@ class RowReader:
         except (TypeError, NameError) as error:
             raise JobProgramError(f"rows cannot be read as {self._name}: {error}") from None
         self._has_defaults = has_class_defaults(info)
+        self.repeatable = not self._is_tuple and not runs_user_code(info)  # a row is quickly read again, with an equal result
         self._null_if_absent = {c.name: NULL for c in self._columns if c.nullable() and not c.has_default}
         self._default_if_null = {c.name for c in self._columns if c.has_default and not c.nullable()}
         self._of_columns: dict[str, _Decoder] = {}

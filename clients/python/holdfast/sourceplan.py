@@ -11,13 +11,13 @@ from ._proto import simple_pb2 as simple
 from .changes import Change
 from .connectorsink import uid_for
 from .connectorsource import ConnectorSource
-from .crossing import Crossing, Pickled
+from .crossing import Crossing, Pickled, Reread
 from .cursorsource import CursorSource
 from .errors import JobProgramError
 from .fromnodes import Records, Rows, Texts, values_of
 from .graph import Graph, Input, Node, crossing, source_nodes
 from .offsets import KafkaOffsetsInitializer
-from .rows import reader_of
+from .rows import RowReader, reader_of
 from .schemas import SimpleStringSchema, batch_deserializer
 from .sourcecalls import Instance, Pages, Timestamps
 from .typewalk import parts
@@ -98,6 +98,17 @@ def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
         taker.uid, taker.name = f"{source.uid}-records", f"Map: {source.uid}-records"
         taker.parallelism, taker.ends_chain, taker.errors = source.parallelism, source.ends_chain, source.errors
         taker.assigner, given.crossing = source.assigner, _reading(source, dead_letters)
+        taker.reread = _rereading(source, taker, given.crossing)
+
+
+def _rereading(source: Node, taker: Node, reading: Crossing) -> Reread | None:
+    """Chooses how a source's rows go to other subtasks. They are pickled if the program's code may have changed them, but rows
+    that an earlier version sent as JSON can still be read."""
+    if not _has_rows(source.source) or source.deserializer is not None:
+        return None
+    reader = reader_of(source.row_type)
+    as_read = isinstance(reading, Rows) and isinstance(reader, RowReader) and reader.repeatable and source.assigner is None
+    return Reread(taker.uid, reader.read_all, as_read)
 
 
 class SourcePlan:

@@ -145,6 +145,8 @@ class Stage:
         None anyway, so that an inconsistent key function is still noticed."""
         if not self.routed or self.selector is None or self.operator.keys.plain_text is None or self.task.tolerance is not None:
             return None
+        if self.task.is_reread:
+            return None
         self._batches += 1
         batch = self.task.routed
         if self._batches % KEYS_CHECKED == 1 or len(batch.key_lengths) != len(self.records) or not batch.keys.isascii():

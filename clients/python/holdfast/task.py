@@ -14,7 +14,7 @@ from typing import Any
 
 from ._proto import operator_pb2 as pb
 from .copies import copied, copied_all, repeats
-from .crossing import Head, Pickled, Typed
+from .crossing import Head, Pickled, Reread, Typed
 from .errors import USER_CODE, Failure, HoldfastError, StateError, TooLargeError, blame, blamed
 from .failures import Failed, Moved, Tolerance, message, text
 from .flow import Flow, Routes
@@ -104,6 +104,7 @@ class Task:
         self.job, self.completed = "", assign.latest_completed_id
         self.arrived: Sequence[Any] = ()  # the keys of the current batch, if another program computed them
         self.routed = pb.OutputBatch()  # the current batch, if another subtask has sent it
+        self.is_reread = False  # the values of that batch may be read anew, without what the sender's key function changed
         self._settled = self._most = 0
         self.ask_due: Ask = _no_timers  # asks for timers that are due
         self.ask_in_record: Ask = _no_timers  # like ask_due, but in the middle of a record
@@ -244,12 +245,12 @@ class Task:
         """Begins a batch from another subtask. Returns the batch's records in their held form."""
         self._origin = head = self.heads[body.edge_id]
         self.origins.enter(body.batch)
-        self.routed = body.batch
+        self.routed, self.is_reread = body.batch, type(head.codec) is Reread
         if head.keys is not None:
             lengths = [length - 1 for length in body.batch.key_lengths]
             self.arrived = head.keys.unpack(b"\x01" * len(lengths), lengths, body.batch.keys)
         self.deserialize, self.head = head.codec.give_all, head.take
-        self.makes_new_values = type(head.codec) in (Pickled, Typed, Rows)
+        self.makes_new_values = type(head.codec) in (Pickled, Reread, Typed, Rows)
         if not self.origins.has_withdrawals:
             return head.codec.read(body.batch)
         lengths = body.batch.value_lengths  # 0 for a withdrawal
