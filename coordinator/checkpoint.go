@@ -315,8 +315,8 @@ func completedCheckpoint(j jobState) *holdfastv1.Checkpoint {
 	return nil
 }
 
-// CheckpointedBytes returns the size of a job's state at its newest completed checkpoint, or 0 if there is none.
-func CheckpointedBytes(j jobState) (bytes uint64) {
+// checkpointedBytes returns the size of a job's state at its newest completed checkpoint, or 0 if there is none.
+func checkpointedBytes(j jobState) (bytes uint64) {
 	for _, a := range completedCheckpoint(j).GetAcks() {
 		bytes += a.StateBytes
 	}

@@ -123,6 +123,41 @@ func TestRebalance_ASmallJobIsSpreadOnceItsStateIsLarge(t *testing.T) {
 	c.unharmed()
 }
 
+func TestHasLargeState_AlsoBeforeAndAfterATakeOver(t *testing.T) {
+	c := newCrowd(t, 0, asIs)
+	c.SetVersion(coordinator.MaxVersion)
+	spec := coordinator.OnDisk(coordinator.WideSpec(t))
+	submit := func(job, replaces string) {
+		command := coordinator.SubmitNormalized(spec, job)
+		command.GetSubmitJob().Release, command.GetSubmitJob().ComparedJobId = job, replaces
+		c.Must(command)
+	}
+	submit("old", "")
+	c.Must(coordinator.Splits("old", 100, 100))
+	c.join("n1", "old", "first", coordinator.WideSubtasks)
+	c.work(5 * time.Second)
+	if c.M.HasLargeState("old") {
+		t.Error("a job without state has large state")
+	}
+	c.stateBytes = 1 << 30
+	c.work(5 * time.Second)
+
+	submit("new", "old")
+	if old, candidate := c.M.HasLargeState("old"), c.M.HasLargeState("new"); !old || !candidate {
+		t.Errorf("large state: the job has it: %t, its candidate has it: %t; want both", old, candidate)
+	}
+	c.join("n2", "new", "second", coordinator.WideSubtasks)
+	for range 100 {
+		c.work(100 * time.Millisecond)
+		if !c.M.HasLargeState("new") {
+			t.Fatalf("the new version is %v, and has no large state", c.M.JobRecord("new").Status)
+		}
+	}
+	if c.M.JobRecord("new").Candidate {
+		t.Error("the new version has not taken over")
+	}
+}
+
 func TestRebalance_NothingPausesBelowVersion8(t *testing.T) {
 	c := newRegions(t, 4, 7)
 	c.work(time.Second)

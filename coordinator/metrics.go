@@ -232,7 +232,7 @@ func jobMetrics(j jobState) []prometheus.Metric {
 		inFlight += a.InFlightBytes
 		delay, alignment = max(delay, a.Times.GetStartDelayUs()), max(alignment, a.Times.GetAlignmentUs())
 	}
-	return append(out, gauge(newestDesc, float64(c.EndedMs)/1000), gauge(newestBytesDesc, float64(CheckpointedBytes(j))),
+	return append(out, gauge(newestDesc, float64(c.EndedMs)/1000), gauge(newestBytesDesc, float64(checkpointedBytes(j))),
 		gauge(startDelayDesc, float64(delay)/1e6), gauge(alignmentDesc, float64(alignment)/1e6), gauge(inFlightDesc, float64(inFlight)))
 }
 

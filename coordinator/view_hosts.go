@@ -88,6 +88,25 @@ func (view *View) BaseOf(subtask uint64) (id uint64, handles []*holdfastv1.State
 	return c.Id, BackendParts(ackOf(c, subtask).GetHandles())
 }
 
+// largeStateBytes is the size from which a job needs the caches and disks of several nodes.
+const largeStateBytes = 512 << 20
+
+// HasLargeState reports whether a job keeps large state on its hosts, or takes such state over from another job.
+func (view *View) HasLargeState(jobID string) bool {
+	j := view.byID[jobID]
+	if j == nil || !OnHost(j) {
+		return false
+	}
+	from := originOf(j)
+	if j.Candidate && !j.Fresh {
+		from = j.ReplacesJobId
+	}
+	if earlier := view.byID[from]; earlier != nil {
+		j = earlier
+	}
+	return checkpointedBytes(j) >= largeStateBytes
+}
+
 // SpaceOf describes the keyed state of a subtask.
 func (view *View) SpaceOf(subtask uint64) (Space, bool) {
 	ref, ok := view.bySubtask[subtask]

@@ -27,10 +27,9 @@ const (
 	// pauseSlack is the largest tolerated difference between the stream counts of two nodes. If the difference is larger, the
 	// driver pauses a job to move streams, even if the move only spreads the load of the job's output or exchange.
 	pauseSlack = 8
-	// largeStateSlack replaces pauseSlack for a job with at least largeState bytes on its hosts. A small job starts on one node, and
-	// needs the caches and disks of the other nodes once its state has grown.
+	// largeStateSlack replaces pauseSlack for a job with large state. A small job starts on one node, and needs the other nodes once
+	// its state has grown.
 	largeStateSlack = 4
-	largeState      = 512 << 20
 )
 
 // A balance holds the driver's state for balancing one job.
@@ -113,7 +112,7 @@ func (d *Driver) planMoves(now time.Time, view *coordinator.View, j *internalv1.
 	}
 	p := &plan{checkpoint: j.NextCheckpointId, slots: map[uint64]string{}, to: map[string]*internalv1.Node{}, busy: map[string]bool{}, asked: map[string]int{}}
 	d.returnToAgents(now, view, b, places, p)
-	d.spreadOverNodes(now, view, b, places, p, coordinator.CheckpointedBytes(j))
+	d.spreadOverNodes(now, view, b, places, p, view.HasLargeState(j.JobId))
 	for _, x := range places {
 		p.busy[x.Subtask.InstanceId] = false
 		p.slots[x.Subtask.Id], p.busy[x.stream.InstanceId] = x.stream.InstanceId, true
@@ -213,9 +212,9 @@ func (d *Driver) returnToAgents(now time.Time, view *coordinator.View, b *balanc
 
 // spreadOverNodes plans moves away from nodes that have too many streams. Once a region has to pause for the move of one stream,
 // the region's other streams move even for a small gain, so that fewer jobs have to pause.
-func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balance, places []place, p *plan, stateBytes uint64) {
+func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balance, places []place, p *plan, largeState bool) {
 	if !slices.ContainsFunc(places, func(x place) bool {
-		return d.spread.excess[x.stream.node] > ownSlack(x, stateBytes) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)
+		return d.spread.excess[x.stream.node] > ownSlack(x, largeState) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)
 	}) {
 		return // in this usual case, there is no need to count the streams of all jobs
 	}
@@ -238,7 +237,7 @@ func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balan
 		}
 		to := leastLoaded(open, load)
 		gap := load[x.stream.node] - load[to.NodeId]
-		if pauses[x.Vertex.Region] && gap > 1 || room > 0 && gap > max(slack(load, len(hosts)), ownSlack(x, stateBytes)) {
+		if pauses[x.Vertex.Region] && gap > 1 || room > 0 && gap > max(slack(load, len(hosts)), ownSlack(x, largeState)) {
 			load[x.stream.node]--
 			load[to.NodeId]++
 			room--
@@ -247,15 +246,15 @@ func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balan
 	}
 }
 
-// ownSlack returns how much the stream counts of two nodes may differ before the subtask x is paused and moved, given the size of
-// its job's state. The tolerance is low for a subtask whose state is on a state host, and higher if the move pauses a whole region.
-func ownSlack(x place, stateBytes uint64) int {
+// ownSlack returns how much the stream counts of two nodes may differ before the subtask x is paused and moved. The tolerance is
+// low for a subtask whose state is on a state host, and higher if the move would pause a whole region.
+func ownSlack(x place, largeState bool) int {
 	switch {
 	case !coordinator.OnHost(x.Job):
 		return pauseSlack
 	case x.Vertex.Region == 0:
 		return 1
-	case stateBytes >= largeState:
+	case largeState:
 		return largeStateSlack
 	}
 	return pauseSlack

@@ -175,6 +175,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		// A program divides the streams between itself and the nodes by the parallelism in this specification.
 		out.Spec = coordinator.ScaledSpec(spec, d.GetParallelismOverrides())
 		out.Streams = ownStreams(d) + uint32(view.StreamsOf(res.JobId)-len(d.GetSubtasks()))
+		out.LargeState = view.HasLargeState(res.JobId)
 	})
 	if !res.Joined {
 		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, res.JobId, spec, before)...)

@@ -69,8 +69,10 @@ func (a assignerSteps) answer(c *simplev1.Call) *simplev1.Answer {
 func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSpec, r *reporter, submitted *holdfastv1.SubmitResponse) error {
 	plan, assigners := e.planOfSources(submitted)
 	streams := int(submitted.GetStreams())
-	if e.HasExchange() { // before the sources on the nodes choose their node
+	if e.HasExchange() && !submitted.GetLargeState() { // before the sources on the nodes choose their node
 		r.addresses.GroupSlots(r.jobID, streams)
+	} else {
+		r.addresses.SpreadSlots()
 	}
 	if plan == nil {
 		return e.runSlots(ctx, spec, e.Nodes, r, streams)

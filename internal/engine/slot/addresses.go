@@ -47,6 +47,13 @@ func (a *Addresses) GroupSlots(job string, subtasks int) {
 	}
 }
 
+// SpreadSlots makes consecutive slots start at different nodes, as they do before the first call of GroupSlots.
+func (a *Addresses) SpreadSlots() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.neighbours, a.job = 1, ""
+}
+
 // Turn chooses where a process's next slot opens its first stream. It returns the index of that address, and the direction (1 or
 // -1) in which the slot tries the other addresses. The first slot starts at a hash of the process id, and later slots start at the
 // following addresses. Half of the slots try the addresses in reverse order. This spreads the streams of many jobs, and the streams

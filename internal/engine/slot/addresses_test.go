@@ -77,6 +77,21 @@ func TestAddresses_ASmallJobStartsAtOneNode(t *testing.T) {
 	}
 }
 
+func TestAddresses_AGroupCanBeSpreadAgain(t *testing.T) {
+	a := NewAddresses([]string{"a:1", "b:1", "c:1"})
+	a.GroupSlots("job", 3)
+	a.Turn("process")
+	a.SpreadSlots()
+	used := map[int]bool{}
+	for range 3 {
+		first, _ := a.Turn("process")
+		used[first] = true
+	}
+	if len(used) != 3 {
+		t.Errorf("three slots use the addresses %v, want all three", used)
+	}
+}
+
 // Many processes with one slot each begin anywhere.
 func TestAddresses_ProcessesAreSpread(t *testing.T) {
 	begun := map[string]int{}

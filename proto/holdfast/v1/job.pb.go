@@ -3981,7 +3981,9 @@ type SubmitResponse struct {
 	// Notes for the program's log about the state and positions that a new job starts with.
 	Notes []string `protobuf:"bytes,20,rep,name=notes,proto3" json:"notes,omitempty"`
 	// What each sink guarantees, for the program's log. Older nodes send none.
-	Guarantees    []*SinkGuarantee `protobuf:"bytes,21,rep,name=guarantees,proto3" json:"guarantees,omitempty"`
+	Guarantees []*SinkGuarantee `protobuf:"bytes,21,rep,name=guarantees,proto3" json:"guarantees,omitempty"`
+	// Set if the job has large state, or takes such state over. The slots then start at different nodes, even if they exchange records.
+	LargeState    bool `protobuf:"varint,22,opt,name=large_state,json=largeState,proto3" json:"large_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4077,6 +4079,13 @@ func (x *SubmitResponse) GetGuarantees() []*SinkGuarantee {
 		return x.Guarantees
 	}
 	return nil
+}
+
+func (x *SubmitResponse) GetLargeState() bool {
+	if x != nil {
+		return x.LargeState
+	}
+	return false
 }
 
 // SinkGuarantee says what a reader of one sink's output sees after failures. It takes the job's checkpoints and everything upstream of
@@ -10307,7 +10316,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\voutput_mode\x18\x04 \x01(\x0e2\x17.holdfast.v1.OutputModeR\n" +
 	"outputMode\x12\x10\n" +
 	"\x03job\x18\x05 \x01(\tR\x03job\x12#\n" +
-	"\rcheckpoint_id\x18\x06 \x01(\x04R\fcheckpointId\"\xc2\x02\n" +
+	"\rcheckpoint_id\x18\x06 \x01(\x04R\fcheckpointId\"\xe3\x02\n" +
 	"\x0eSubmitResponse\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x16\n" +
 	"\x06joined\x18\x02 \x01(\bR\x06joined\x12(\n" +
@@ -10321,7 +10330,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x05notes\x18\x14 \x03(\tR\x05notes\x12:\n" +
 	"\n" +
 	"guarantees\x18\x15 \x03(\v2\x1a.holdfast.v1.SinkGuaranteeR\n" +
-	"guarantees\"\x84\x01\n" +
+	"guarantees\x12\x1f\n" +
+	"\vlarge_state\x18\x16 \x01(\bR\n" +
+	"largeState\"\x84\x01\n" +
 	"\rSinkGuarantee\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12<\n" +
 	"\tguarantee\x18\x02 \x01(\x0e2\x1e.holdfast.v1.DeliveryGuaranteeR\tguarantee\x12\x12\n" +

@@ -772,7 +772,7 @@ class RestoreFrom(_message.Message):
     def __init__(self, path: _Optional[str] = ..., allow_non_restored_state: _Optional[bool] = ..., claim_mode: _Optional[_Union[ClaimMode, str]] = ..., output_mode: _Optional[_Union[OutputMode, str]] = ..., job: _Optional[str] = ..., checkpoint_id: _Optional[int] = ...) -> None: ...
 
 class SubmitResponse(_message.Message):
-    __slots__ = ("job_id", "joined", "spec", "warnings", "generation", "replaces_generation", "streams", "notes", "guarantees")
+    __slots__ = ("job_id", "joined", "spec", "warnings", "generation", "replaces_generation", "streams", "notes", "guarantees", "large_state")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     JOINED_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
@@ -782,6 +782,7 @@ class SubmitResponse(_message.Message):
     STREAMS_FIELD_NUMBER: _ClassVar[int]
     NOTES_FIELD_NUMBER: _ClassVar[int]
     GUARANTEES_FIELD_NUMBER: _ClassVar[int]
+    LARGE_STATE_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     joined: bool
     spec: JobSpec
@@ -791,7 +792,8 @@ class SubmitResponse(_message.Message):
     streams: int
     notes: _containers.RepeatedScalarFieldContainer[str]
     guarantees: _containers.RepeatedCompositeFieldContainer[SinkGuarantee]
-    def __init__(self, job_id: _Optional[str] = ..., joined: _Optional[bool] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., warnings: _Optional[_Iterable[str]] = ..., generation: _Optional[int] = ..., replaces_generation: _Optional[int] = ..., streams: _Optional[int] = ..., notes: _Optional[_Iterable[str]] = ..., guarantees: _Optional[_Iterable[_Union[SinkGuarantee, _Mapping]]] = ...) -> None: ...
+    large_state: bool
+    def __init__(self, job_id: _Optional[str] = ..., joined: _Optional[bool] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., warnings: _Optional[_Iterable[str]] = ..., generation: _Optional[int] = ..., replaces_generation: _Optional[int] = ..., streams: _Optional[int] = ..., notes: _Optional[_Iterable[str]] = ..., guarantees: _Optional[_Iterable[_Union[SinkGuarantee, _Mapping]]] = ..., large_state: _Optional[bool] = ...) -> None: ...
 
 class SinkGuarantee(_message.Message):
     __slots__ = ("operator_uid", "guarantee", "text")
