@@ -104,7 +104,8 @@ class Task:
         self.job, self.completed = "", assign.latest_completed_id
         self.arrived: Sequence[Any] = ()  # the keys of the current batch, if another program computed them
         self.routed = pb.OutputBatch()  # the current batch, if another subtask has sent it
-        self.is_reread = False  # the values of that batch may be read anew, without what the sender's key function changed
+        # Whether the current batch may hold rows as JSON. Such a row lacks any change that the sender's key function made to it.
+        self.is_reread = False
         self._settled = self._most = 0
         self.ask_due: Ask = _no_timers  # asks for timers that are due
         self.ask_in_record: Ask = _no_timers  # like ask_due, but in the middle of a record
