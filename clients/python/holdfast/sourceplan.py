@@ -99,6 +99,9 @@ def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
         taker.parallelism, taker.ends_chain, taker.errors = source.parallelism, source.ends_chain, source.errors
         taker.assigner, given.crossing = source.assigner, _reading(source, dead_letters)
         taker.reread = _rereading(source, taker, given.crossing)
+        if taker.reread is not None and taker.reread.as_read:
+            # Another specification is another version of the job, so a client that knows only pickles never joins this one.
+            taker.name = f"Rows: {taker.uid}"
 
 
 def _rereading(source: Node, taker: Node, reading: Crossing) -> Reread | None:

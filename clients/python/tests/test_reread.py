@@ -170,3 +170,10 @@ def test_rows_in_flight_outlive_a_version_that_sends_them_in_the_other_form():
 def test_a_client_that_knows_only_pickles_fails():
     with pytest.raises(Failure, match="this version of the program does not have"):
         Pickled("rows").give_all(Sender(Order).send(ROWS))
+
+
+@pytest.mark.parametrize(("row_type", "name"), [(Order, "Rows: rows-records"), (Initialized, "Map: rows-records")])
+def test_the_specification_tells_the_two_forms_apart(row_type, name):
+    env = hf.StreamExecutionEnvironment("unix:nowhere")
+    env.from_source(hf.FileSource("rows", hf.Json()), row_type, uid="rows").key_by(lambda row: row.name).map(str).print()
+    assert [one.name for one in env.job_spec("test").operators if one.uid == "rows-records"] == [name]
