@@ -106,7 +106,12 @@ func (s *State) capture(c *capture) error {
 type cutSize struct {
 	of    string
 	bytes int64
+	// keptUntil is the time until which later cuts report the same size, because it was costly to measure.
+	keptUntil time.Time
 }
+
+// costlySizeKept is how long a size that was costly to measure stands for later cuts.
+const costlySizeKept = 10 * time.Second
 
 // measureCut sets the size of a cut. That reads thousands of entries, so a state that has not changed keeps its size.
 func (s *State) measureCut(c *capture) error {
@@ -117,18 +122,22 @@ func (s *State) measureCut(c *capture) error {
 	for _, t := range c.tables {
 		of = fmt.Appendln(of, t.part)
 	}
-	if string(of) == s.lastSize.of {
+	if string(of) == s.lastSize.of || time.Now().Before(s.lastSize.keptUntil) {
 		c.bytes = s.lastSize.bytes
 		return nil
 	}
+	measured := cutSize{of: string(of)}
 	for state := range c.layout {
 		size, err := c.layout.measureTables(state)
 		if err != nil {
 			return err
 		}
-		c.bytes += size.bytes
+		measured.bytes += size.bytes
+		if size.costly {
+			measured.keptUntil = time.Now().Add(costlySizeKept)
+		}
 	}
-	s.lastSize = cutSize{string(of), c.bytes}
+	c.bytes, s.lastSize = measured.bytes, measured
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
@@ -137,5 +138,35 @@ func TestCut_HasTheSizeOfItsState(t *testing.T) {
 	}
 	if sizes[0] == 0 || sizes[1] != sizes[0] || sizes[2] != 0 || sizes[3] != 0 {
 		t.Errorf("two cuts with a key and two without it have the sizes %v", sizes)
+	}
+}
+
+func TestCut_KeepsACostlySizeForAWhile(t *testing.T) {
+	s, checkpoint := openState(t, newBackend(t), "a", testSpace()), uint64(0)
+	sizeAtCut := func() int64 {
+		checkpoint++
+		sn, err := s.Cut(checkpoint)
+		require.NoError(t, err)
+		defer sn.Release()
+		s.settle()
+		return sn.(*snapshot).Bytes()
+	}
+	change := func(op keyedstate.Op, keys int, value string) {
+		sec := section(stInt)
+		for i := range keys {
+			sec.op(op, fmt.Sprintf("key-%06d", i), value)
+		}
+		apply(t, s, sec)
+	}
+	change(keyedstate.OpAdd, costlyEntries, i64(1))
+	defer s.trees[0].db.NewSnapshot().Close() // no compaction drops the deletions
+	change(keyedstate.OpDelete, costlyEntries, "")
+	emptied := sizeAtCut()
+	change(keyedstate.OpAdd, 1, i64(1))
+	s.lastSize.keptUntil = s.lastSize.keptUntil.Add(time.Hour) // however slow the test is
+	kept := sizeAtCut()
+	s.lastSize.keptUntil = time.Now()
+	if measured := sizeAtCut(); emptied != 0 || kept != 0 || measured == 0 {
+		t.Errorf("the emptied state has %d bytes; with a new key it has %d at once, and %d later", emptied, kept, measured)
 	}
 }

@@ -43,8 +43,8 @@ func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
 		if err != nil || ended {
 			return err
 		}
-		size, err = s.layout.measureTables(state)
-		size = amount{max(size.entries, live.entries), max(size.bytes, live.bytes)}
+		tables, err := s.layout.measureTables(state)
+		size = amount{max(tables.entries, live.entries), max(tables.bytes, live.bytes)}
 		return err
 	})
 	return size.bytes, size.entries, err
@@ -63,8 +63,18 @@ func (l layout) count(state int, limit amount) (live amount, ended bool, err err
 	return live, true, nil
 }
 
+// An `estimate` is the size of a state's data in tables. `costly` is set if its sample has passed far more than sampleLimit. That
+// happens at a long run of deletions, which Pebble skips in one step.
+type estimate struct {
+	amount
+	costly bool
+}
+
+// costlyEntries is the number of stored entries from which a sample is costly.
+const costlyEntries = 1 << 17
+
 // measureTables returns the size of a state's data in the tables of all trees.
-func (l layout) measureTables(state int) (sum amount, err error) {
+func (l layout) measureTables(state int) (sum estimate, err error) {
 	hulls := map[*tree]span{} // a tree has no keys between its spans
 	for _, x := range l[state] {
 		if first, ok := hulls[x.tree]; ok {
@@ -77,7 +87,7 @@ func (l layout) measureTables(state int) (sum amount, err error) {
 		if err != nil {
 			return sum, err
 		}
-		sum = sum.plus(size)
+		sum = estimate{sum.plus(size.amount), sum.costly || size.costly}
 	}
 	return sum, nil
 }
@@ -95,14 +105,15 @@ func (x span) walkTables(state int) (walked, error) {
 // and assumes that share for the whole state, since keys are spread over the groups by hash. If even a single key group is too
 // large to read, measureTables assumes that each deletion cancels one value. An overwritten entry then counts twice until a
 // compaction merges both versions.
-func (x span) measureTables(state int) (amount, error) {
+func (x span) measureTables(state int) (estimate, error) {
 	w, err := x.walkTables(state)
+	costly := w.stored.entries >= costlyEntries
 	if err != nil || w.ended {
-		return w.live, err
+		return estimate{w.live, costly}, err
 	}
 	t, sample, err := x.sampleTables(state, w.group)
 	if err != nil {
-		return amount{}, err
+		return estimate{}, err
 	}
 	var size amount
 	switch {
@@ -113,7 +124,7 @@ func (x span) measureTables(state int) (amount, error) {
 		each := float64(t.ValueBytes)/float64(t.Values) - keyHeader - 1 // without the tag
 		size = amount{t.Values - t.Deletes, int64(each * float64(t.Values-t.Deletes))}
 	}
-	return amount{max(size.entries, w.live.entries), max(size.bytes, w.live.bytes)}, nil
+	return estimate{amount{max(size.entries, w.live.entries), max(size.bytes, w.live.bytes)}, costly}, nil
 }
 
 // sampleTables returns the totals of a state's tables, and the result of scanning the key groups below `end`. A compaction between
