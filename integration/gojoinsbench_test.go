@@ -15,7 +15,7 @@ import (
 
 var (
 	joinsBackend = flag.String("joins-backend", "rocksdb", "the state backend of BenchmarkGoJoins_ThreeKeys")
-	joinsRecords = flag.Int64("joins-records", 2_000_000, "the smaller input of BenchmarkGoJoins_ThreeKeys")
+	joinsRecords = flag.Int64("joins-records", 1_000_000, "the smaller input of BenchmarkGoJoins_ThreeKeys")
 )
 
 // A backfill has three keys. Each millisecond has one value. The values come in ascending runs that are in no order, as from
@@ -34,7 +34,7 @@ func backfill(env *holdfast.StreamExecutionEnvironment, uid string, records, ste
 }
 
 // BenchmarkGoJoins_ThreeKeys shows that the time for a record does not depend on how much its key holds. Both sizes are far above what
-// a join holds in memory. Run it with -benchtime=1x; it takes about 20 minutes.
+// a join holds in memory. Run it with -benchtime=1x; it takes about 12 minutes.
 func BenchmarkGoJoins_ThreeKeys(b *testing.B) {
 	type (
 		stream = *holdfast.DataStream[backfilled]

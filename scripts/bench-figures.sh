@@ -8,7 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 declare -A commands=(
   [publish]='scripts/bench-kafka.sh publish'
   # Half of what the guarantee none came to.
-  [publish-half]='scripts/bench-kafka.sh publish --records 100000 --rounds 1 --rate 300000'
+  [publish-half]='scripts/bench-kafka.sh publish --records 100000 --rounds 1 --rate 150000'
   [recovery]='scripts/bench-kafka.sh recovery'
   [failover]='bin/holdfast bench failover --kills 30'
   [jobs]='bin/holdfast bench jobs'
