@@ -1,7 +1,9 @@
 package slot
 
 import (
+	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/grpccodec"
@@ -28,5 +30,19 @@ func TestRule3_5_FlushAckEndsARowOfFailures(t *testing.T) {
 	ack(7)
 	if s.failures != 0 {
 		t.Errorf("%d failures after an acknowledgement", s.failures)
+	}
+}
+
+func TestSession_WarnsOfAFailureButNotOfAMove(t *testing.T) {
+	var log strings.Builder
+	s := newSession(Config{}, "slot", newInbox(), slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
+	s.failures = 1
+	s.logFailure("a:1", goAway{"b:1"})
+	if log.Len() > 0 {
+		t.Errorf("a second move logs %s", log.String())
+	}
+	s.logFailure("b:1", errors.New("connection refused"))
+	if !strings.Contains(log.String(), "connection refused") {
+		t.Errorf("a failure after the move logs %q", log.String())
 	}
 }

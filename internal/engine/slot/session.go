@@ -110,7 +110,12 @@ func (goAway) Error() string { return errAgain.Error() }
 // Unwrap returns errAgain.
 func (goAway) Unwrap() error { return errAgain }
 
+// logFailure reports a stream that has ended early. Being sent to another node is no reason for a warning, even twice in a row.
 func (s *session) logFailure(address string, err error) {
+	if leave := (goAway{}); errors.As(err, &leave) && leave.address != "" {
+		s.log.Info("leaving the node", "address", address, "next", leave.address)
+		return
+	}
 	if time.Since(s.loggedAt) < logEvery && s.failures > 0 {
 		return
 	}
