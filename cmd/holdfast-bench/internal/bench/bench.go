@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -93,15 +92,9 @@ func openSized(ctx context.Context, cfg Config, n int, flags ...string) (*cluste
 	return c, nil
 }
 
-// roomFlag in flags stands for the directory of the measurement.
-const roomFlag = "{dir}"
-
 func (c *cluster) start(ctx context.Context, n int, flags []string) (err error) {
 	if c.dir, err = os.MkdirTemp("", "holdfast-bench-"); err != nil {
 		return err
-	}
-	for i := range flags {
-		flags[i] = strings.ReplaceAll(flags[i], roomFlag, c.dir)
 	}
 	if c.local, err = nodes.Create(c.dir, n, 0, ""); err != nil {
 		return err

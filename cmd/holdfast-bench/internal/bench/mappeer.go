@@ -2,10 +2,9 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
+	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -54,14 +53,11 @@ type MapPeer struct {
 // BesideMap runs a counter and a plain map by turns.
 func BesideMap(ctx context.Context, cfg Config, f MapPeerConfig) (r *MapPeerReport, err error) {
 	r = &MapPeerReport{Machine: machine.Describe()}
-	c, err := openSized(ctx, cfg, alone, "--storage-allowed-roots", "file://"+roomFlag+"/checkpoints")
+	c, err := openSized(ctx, cfg, alone)
 	if err != nil {
 		return nil, err
 	}
 	defer closing(c, &err)
-	if err := os.Mkdir(c.room(), 0o700); err != nil {
-		return nil, err
-	}
 	for _, keys := range f.Keys {
 		row, err := c.besideMap(ctx, f, keys)
 		if err != nil {
@@ -72,20 +68,12 @@ func BesideMap(ctx context.Context, cfg Config, f MapPeerConfig) (r *MapPeerRepo
 	return r, nil
 }
 
-// room returns where jobs of a cluster of our own have their checkpoints.
+// room returns the directory for checkpoints, which a local cluster creates and allows.
 func (c *cluster) room() string { return filepath.Join(c.dir, "checkpoints") }
 
-// openWithRoom is open with a directory for checkpoints. A session that other work on the
-// machine lets expire would end a turn.
-func openWithRoom(ctx context.Context, cfg Config, flags ...string) (*cluster, error) {
-	c, err := open(ctx, cfg, append(flags, "--storage-allowed-roots", "file://"+roomFlag+"/checkpoints", "--session-timeout", "30s")...)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Mkdir(c.room(), 0o700); err != nil {
-		return nil, errors.Join(err, c.close())
-	}
-	return c, nil
+// openPatient is like open, but with a long session timeout. Otherwise other work on the machine could end a turn.
+func openPatient(ctx context.Context, cfg Config, flags ...string) (*cluster, error) {
+	return open(ctx, cfg, append(flags, "--session-timeout", "30s")...)
 }
 
 func (c *cluster) besideMap(ctx context.Context, f MapPeerConfig, keys int64) (*MapPeer, error) {

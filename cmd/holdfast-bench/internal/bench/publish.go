@@ -83,7 +83,7 @@ func Publish(ctx context.Context, cfg Config, f PublishConfig) (r *PublishReport
 		return nil, err
 	}
 	defer broker.close()
-	c, err := openWithRoom(ctx, cfg)
+	c, err := openPatient(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}

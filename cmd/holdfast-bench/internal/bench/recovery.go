@@ -75,7 +75,7 @@ func Recovery(ctx context.Context, cfg Config, f RecoveryConfig) (r *RecoveryRep
 		return nil, err
 	}
 	defer b.close()
-	c, err := openWithRoom(ctx, cfg)
+	c, err := openPatient(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}

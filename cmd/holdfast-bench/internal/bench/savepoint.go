@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
@@ -43,15 +42,11 @@ type SavepointReport struct {
 // Savepoint fills a state, writes a savepoint of it, and compares every entry.
 func Savepoint(ctx context.Context, cfg Config, f SavepointConfig) (r *SavepointReport, err error) {
 	r = &SavepointReport{Machine: machine.Describe(), Backend: f.Backend, Keys: f.Keys}
-	c, err := openSized(ctx, cfg, alone, "--storage-allowed-roots", "file://"+roomFlag+"/checkpoints",
-		"--state-cache-size", fmt.Sprintf("%d bytes", f.CacheBytes))
+	c, err := openSized(ctx, cfg, alone, "--state-cache-size", fmt.Sprintf("%d bytes", f.CacheBytes))
 	if err != nil {
 		return nil, err
 	}
 	defer closing(c, &err)
-	if err := os.Mkdir(c.room(), 0o700); err != nil {
-		return nil, err
-	}
 	host, _, err := c.nodes(ctx)
 	if err != nil {
 		return nil, err

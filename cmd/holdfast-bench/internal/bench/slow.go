@@ -58,7 +58,7 @@ func Slow(ctx context.Context, cfg Config, f SlowConfig) (r *SlowReport, err err
 		return nil, err
 	}
 	defer b.close()
-	c, err := openWithRoom(ctx, cfg)
+	c, err := openPatient(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ type TimersRow struct {
 // Timers lets timers fire that are all due at the same time.
 func Timers(ctx context.Context, cfg Config, f TimersConfig) (r *TimersReport, err error) {
 	r = &TimersReport{Versions: TheseVersions(), Machine: machine.Describe(), Timers: f.Timers, IntervalMs: milliseconds(f.Interval)}
-	c, err := openWithRoom(ctx, cfg, f.Profiles.nodeFlags()...)
+	c, err := openPatient(ctx, cfg, f.Profiles.nodeFlags()...)
 	if err != nil {
 		return nil, err
 	}

@@ -198,7 +198,7 @@ func CountTopics(ctx context.Context, cfg Config, f TopicConfig) (r *TopicReport
 		return nil, err
 	}
 	defer b.close()
-	c, err := openWithRoom(ctx, cfg, f.Profiles.nodeFlags()...)
+	c, err := openPatient(ctx, cfg, f.Profiles.nodeFlags()...)
 	if err != nil {
 		return nil, err
 	}
