@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 declare -A commands=(
   [publish]='scripts/bench-kafka.sh publish'
-  # Half of what the guarantee none came to.
+  # Somewhat less than half of the highest rate with exactly-once output.
   [publish-half]='scripts/bench-kafka.sh publish --records 100000 --rounds 1 --rate 150000'
   [recovery]='scripts/bench-kafka.sh recovery'
   [failover]='bin/holdfast bench failover --kills 30'

@@ -175,7 +175,7 @@ def connectors() -> str:
     """The rates of the connectors against those of their peers."""
     if not (report := result("connectors")):
         return ""
-    links = "[Raw result](figures/connectors.json)"
+    links = f"[Raw result](figures/connectors.json), at commit {report['commit']}"
     for name, where in ("avro", "in the program"), ("avro-nodes", "on the nodes"):
         avro = result(name)
         report = report | {part: report[part] + avro[part] for part in ("rows", "ratios")}
