@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/integration/harness"
 )
 
-// maxNodeBytes is what a node with an empty job may take.
-const maxNodeBytes = 60 << 20
+// maxNodeBytes is the anonymous memory that a node with an empty job may take. The mapped pages of its executable do not count:
+// they are shared, and their number depends on how the kernel has cached the file.
+const maxNodeBytes = 24 << 20
 
 // levelFrom is the number of checkpoints from which a run is long enough to tell
 // that its curves are level.
@@ -35,7 +36,7 @@ func bench(t *testing.T, report any, args ...string) {
 }
 
 // TestBench_EmptyJobTakesLittleMemory: a node of three with a job that has no
-// records and a checkpoint a second stays below 60 MiB, mapped files counted.
+// records and a checkpoint a second stays below maxNodeBytes.
 func TestBench_EmptyJobTakesLittleMemory(t *testing.T) {
 	var r struct {
 		Checkpoints uint64
@@ -52,8 +53,8 @@ func TestBench_EmptyJobTakesLittleMemory(t *testing.T) {
 		t.Fatalf("%d nodes, %d checkpoints", len(r.Nodes), r.Checkpoints)
 	}
 	for _, n := range r.Nodes {
-		if n.Resident == 0 || n.Peak > maxNodeBytes {
-			t.Errorf("%s: %d bytes at the end, %d at most, of them %d anonymous and %d of files; the bound is %d",
+		if n.Anonymous == 0 || n.Anonymous > maxNodeBytes {
+			t.Errorf("%s: %d bytes at the end, %d at most, of them %d anonymous and %d of files; the bound of anonymous bytes is %d",
 				n.Name, n.Resident, n.Peak, n.Anonymous, n.File, maxNodeBytes)
 		}
 	}
