@@ -174,7 +174,7 @@ func (s *staleOperator) round(withHost bool) harness.Refusals {
 	var before, hostBefore harness.Refusals
 	var toldBefore uint64
 	leader, host := freezeUnread(t, c, func() (int, int, error) {
-		leader, host := apart(t, c, func() int {
+		leader, host := apart(t, c, "counter", func() int {
 			waitStandby(c, "counter")
 			if st = running(c.WaitStatus("counter", holdfastv1.JobStatus_JOB_STATUS_RUNNING)); st == nil {
 				return -1
@@ -227,7 +227,7 @@ func (s *staleOperator) toldFenced() uint64 {
 // apart waits until the work is on a node that does not lead. If it is on the
 // leader, that is killed: the work goes on elsewhere, and so does leadership,
 // but not always apart.
-func apart(t *testing.T, c *harness.Cluster, hostOfWork func() int) (leader, host int) {
+func apart(t *testing.T, c *harness.Cluster, job string, hostOfWork func() int) (leader, host int) {
 	t.Helper()
 	harness.Until(t, "the work to be on a follower", func() error {
 		l, h := c.Leader(), hostOfWork()
@@ -235,6 +235,7 @@ func apart(t *testing.T, c *harness.Cluster, hostOfWork func() int) (leader, hos
 		case h < 0:
 			return errorf("it is on no node")
 		case h == l.Index:
+			c.WaitCheckpoint(job, c.Completed(job)+1) // a job that loses three hosts without progress is suspended
 			c.Kill(h)
 			c.WaitForNewLeader(l)
 			c.Start(h)
@@ -271,7 +272,7 @@ func StaleHost(t *testing.T, c *harness.Cluster, rounds int) {
 		var before, hostBefore harness.Refusals
 		var resumes int
 		leader, host := freezeUnread(t, c, func() (int, int, error) {
-			leader, host := apart(t, c, func() int {
+			leader, host := apart(t, c, "on-the-host", func() int {
 				f.WaitAcked(20)
 				return f.HostIndex(0)
 			})
