@@ -136,7 +136,7 @@ func TestRescale_Auto(t *testing.T) {
 	k := kafka.Shared(t)
 	c := harness.Processes(t, harness.Options{Flags: []string{"--scale-up-delay=1s", "--scale-down-delay=3s"}})
 	program := harness.Command{Args: []string{k.Bootstrap, k.Topic("lines", 4), k.Topic("counts", 1), c.CheckpointDir(rescaledJob)},
-		Env: append(c.ClientEnv(), envRescaled+"=1", "HOLDFAST_PARALLELISM=auto")}
+		Env: append(c.ClientEnv(), envRescaled+"=1", "HOLDFAST_PARALLELISM=auto", "HOLDFAST_PIPELINE_MAX_PARALLELISM=128")}
 	has := func(want uint32) {
 		t.Helper()
 		c.WaitJob(rescaledJob, fmt.Sprint("parallelism ", want), func(d *holdfastv1.JobDescription) error {
@@ -157,7 +157,7 @@ func TestRescale_Auto(t *testing.T) {
 	has(2)
 	c.CommandLine().Must("rescale", rescaledJob, "-p", "1")
 	has(1)
-	if _, said, code := c.CommandLine().Run("rescale", rescaledJob, "-p", "200"); code == 0 || !strings.Contains(said, "max parallelism") {
+	if _, said, code := c.CommandLine().Run("rescale", rescaledJob, "counter", "-p", "200"); code == 0 || !strings.Contains(said, "max parallelism") {
 		t.Errorf("200 subtasks: %d, %s", code, said)
 	}
 	if _, said, code := c.CommandLine().Run("rescale", rescaledJob, "none", "-p", "2"); code == 0 || !strings.Contains(said, "it has: lines, words, counter") {
