@@ -136,7 +136,7 @@ func TestRescale_Auto(t *testing.T) {
 	k := kafka.Shared(t)
 	c := harness.Processes(t, harness.Options{Flags: []string{"--scale-up-delay=1s", "--scale-down-delay=3s"}})
 	program := harness.Command{Args: []string{k.Bootstrap, k.Topic("lines", 4), k.Topic("counts", 1), c.CheckpointDir(rescaledJob)},
-		Env: append(c.ClientEnv(), envRescaled+"=1", "HOLDFAST_PARALLELISM=auto", "HOLDFAST_PIPELINE_MAX_PARALLELISM=128")}
+		Env: append(c.ClientEnv(), envRescaled+"=1", "HOLDFAST_PARALLELISM=auto")}
 	has := func(want uint32) {
 		t.Helper()
 		c.WaitJob(rescaledJob, fmt.Sprint("parallelism ", want), func(d *holdfastv1.JobDescription) error {
@@ -238,6 +238,7 @@ func countLines(servers, topic, counts, checkpoints string) error {
 	env := holdfast.GetExecutionEnvironment()
 	env.EnableCheckpointing(300*time.Millisecond, holdfast.ExactlyOnce)
 	env.SetStateBackend(holdfast.RocksDBStateBackend{})
+	env.SetMaxParallelism(128)
 	env.SetCheckpointStorage(checkpoints)
 	source := kafkaclient.NewSource(topic, kafkaclient.Properties{"bootstrap.servers": servers, "group.id": topic, "auto.offset.reset": "earliest"})
 	lines := holdfast.FromSource(env, "lines", source, holdfast.SimpleStringSchema)

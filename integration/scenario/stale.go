@@ -161,10 +161,12 @@ type staleOperator struct {
 }
 
 // start starts an operator on each follower in turn, so that the leader is never
-// the one that is stopped.
+// the one that is stopped. A stopped host sends no barrier, so the operator must
+// soon flush without one.
 func (s *staleOperator) start() {
 	followers := s.c.Followers()
-	s.operators = append(s.operators, harness.StartOperator(s.t, s.cfg, s.c.Addresses(followers[len(s.operators)%len(followers)])))
+	addresses := s.c.Addresses(followers[len(s.operators)%len(followers)])
+	s.operators = append(s.operators, harness.StartOperator(s.t, s.cfg, addresses, "HOLDFAST_STATE_FLUSH_MAX_DELAY=20 ms"))
 }
 
 func (s *staleOperator) round(withHost bool) harness.Refusals {
