@@ -234,8 +234,19 @@ func TestResults_TheFirstRecordsOfAPartitionAreNotLate(t *testing.T) {
 	p.expect("0:1")
 	p.send(1, 200, 1500)
 	p.expect("0:1", "0:2!")
-	p.c.WaitCheckpoint(p.job, p.c.Completed(p.job)+1)
-	p.send(0, 300) // the subtask without a partition has held nothing
+	p.c.WaitJob(p.job, "data time that the subtask without a partition does not hold", func(d *holdfastv1.JobDescription) error {
+		for _, s := range d.Subtasks {
+			at := s.Flow.GetWatermarkMs()
+			if s.Flow != nil && s.Flow.DataTimeMs != nil {
+				at = *s.Flow.DataTimeMs
+			}
+			if s.OperatorUid == "counts" && at < 1000 {
+				return fmt.Errorf("subtask %d is at %d", s.Index, at)
+			}
+		}
+		return nil
+	})
+	p.send(0, 300)
 	p.totals("counts", "in 5 out 2 late 1 skipped 0 revised 1")
 }
 
