@@ -53,7 +53,7 @@ func TestBench_EmptyJobTakesLittleMemory(t *testing.T) {
 		t.Fatalf("%d nodes, %d checkpoints", len(r.Nodes), r.Checkpoints)
 	}
 	for _, n := range r.Nodes {
-		if n.Anonymous == 0 || n.Anonymous > maxNodeBytes {
+		if n.Anonymous == 0 || n.Peak > n.File+maxNodeBytes {
 			t.Errorf("%s: %d bytes at the end, %d at most, of them %d anonymous and %d of files; the bound of anonymous bytes is %d",
 				n.Name, n.Resident, n.Peak, n.Anonymous, n.File, maxNodeBytes)
 		}
