@@ -26,6 +26,8 @@ type disk struct {
 	take func(n int) error
 	// `yield` pauses a compaction during a checkpoint (rule F20). It may be nil.
 	yield func()
+	// `compacted` is called with the file name and the size of each table that a compaction has finished.
+	compacted func(name string, size int64)
 }
 
 // swallow handles the error of a write to the named file, and returns the error that Pebble should see.
@@ -53,8 +55,8 @@ func (d *disk) wrap(name string, f vfs.File, err error) (vfs.File, error) {
 // Create implements vfs.FS.
 func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := d.FS.Create(name, c)
-	if err == nil && c == compactionWrites && d.yield != nil {
-		f = yieldingFile{f, d.yield}
+	if err == nil && c == compactionWrites {
+		f = &compactionOutput{File: f, d: d, name: d.PathBase(name)}
 	}
 	return d.wrap(name, f, err)
 }
@@ -152,16 +154,31 @@ func (f *file) Close() error { return f.d.swallow(f.name, f.File.Close()) }
 // compactionWrites is Pebble's category for the tables of compactions, as opposed to flushes.
 const compactionWrites = "pebble-compaction"
 
-// yieldingFile is a table that a compaction writes.
-type yieldingFile struct {
+// compactionOutput is a table that a compaction writes.
+type compactionOutput struct {
 	vfs.File
-	yield func()
+	d    *disk
+	name string
+	size int64
 }
 
 // Write implements vfs.File.
-func (f yieldingFile) Write(p []byte) (int, error) {
-	f.yield()
-	return f.File.Write(p)
+func (f *compactionOutput) Write(p []byte) (int, error) {
+	if f.d.yield != nil {
+		f.d.yield()
+	}
+	n, err := f.File.Write(p)
+	f.size += int64(n)
+	return n, err
+}
+
+// Close implements vfs.File.
+func (f *compactionOutput) Close() error {
+	if err := f.File.Close(); err != nil {
+		return err
+	}
+	f.d.compacted(f.name, f.size)
+	return nil
 }
 
 // ioBytes is the number of table bytes that one system call writes or reads sequentially. Without buffering, Pebble would make one

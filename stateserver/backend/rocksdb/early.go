@@ -4,8 +4,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -64,7 +62,7 @@ func (s *State) UploadEarly(files backend.EarlyFiles) {
 func (s *State) uploadEarly(files backend.Files, q queuedTable) {
 	t, err := q.tree.fs.acquire(q.name)
 	if err != nil {
-		return // the table has been compacted again
+		return // the table has been compacted again, or its compaction was canceled
 	}
 	defer t.release()
 	select {
@@ -108,22 +106,18 @@ func (e *earlyUploads) poke() {
 	}
 }
 
-// `compacted` queues the tables that a compaction has written.
-func (e *earlyUploads) compacted(t *tree, c pebble.CompactionInfo) {
+// `compacted` queues a table that a compaction has finished, if the table is large enough. The compaction may still be running.
+func (e *earlyUploads) compacted(q queuedTable, size int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.wake == nil || c.Err != nil {
-		return
-	}
 	least := e.leastBytes
 	if e.calm.Load() {
 		least /= 8
 	}
-	for _, x := range c.Output.Tables {
-		if int64(x.Size) >= least {
-			e.queue = append(e.queue, queuedTable{t, tableName(uint64(x.FileNum))})
-		}
+	if e.wake == nil || size < least {
+		return
 	}
+	e.queue = append(e.queue, q)
 	e.poke()
 }
 

@@ -14,9 +14,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -355,6 +358,60 @@ func TestUploadEarly_SurvivesAnAbortAndLeavesNothing(t *testing.T) {
 		return first != nil && second != nil
 	})
 	c.want = then
+	require.NoError(t, c.attempt(newHost(t, t.TempDir())))
+}
+
+// haltingDisk halts a compaction that has written a large table and begins the next one.
+type haltingDisk struct {
+	vfs.FS
+	armed    atomic.Bool
+	previous atomic.Pointer[string]
+	resume   chan struct{}
+}
+
+func (d *haltingDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if c != compactionWrites || !d.armed.Load() {
+		return d.FS.Create(name, c)
+	}
+	if previous := d.previous.Swap(&name); previous != nil {
+		if info, err := d.Stat(*previous); err != nil || info.Size() > 1<<20 { // an uploaded table has another name
+			<-d.resume
+		}
+	}
+	return d.FS.Create(name, c)
+}
+
+// One compaction can write more than the disk holds, so its first tables must be able to leave before it ends.
+func TestUploadEarly_DoesNotWaitForTheEndOfACompaction(t *testing.T) {
+	c := &checkpointed{t: t, writer: newHost(t, t.TempDir()), files: newStorage(), want: map[string]string{}, random: rand.New(rand.NewPCG(1, 2))}
+	disk := &haltingDisk{FS: c.writer.fs, resume: make(chan struct{})}
+	resume := sync.OnceFunc(func() { close(disk.resume) })
+	defer resume()
+	c.writer.fs, c.writer.earlyBytes = disk, 2<<20
+	s := openState(t, c.writer.Backend, "a", testSpace())
+	const keys = 20 * someKeys
+	puts(t, s, c.want, c.random, keys, keys)
+	require.NoError(t, compactAll(s))
+
+	puts(t, s, c.want, c.random, keys, 100)
+	s.settle()
+	s.UploadEarly(earlyFiles{c.files})
+	disk.armed.Store(true)
+	compacted := make(chan error, 1)
+	go func() { compacted <- s.trees[0].db.Compact(s.ctx, []byte{0}, []byte{0xff}, false) }()
+	await.Until(t, time.Minute, "the eviction of a table", func() bool {
+		c.writer.store.Evict(math.MaxInt64)
+		return c.writer.store.Usage().Missing > 0
+	})
+	if len(compacted) > 0 {
+		t.Fatal("the compaction has ended, so it wrote only one table")
+	}
+	resume()
+	require.NoError(t, <-compacted)
+
+	maps.DeleteFunc(c.want, func(key, _ string) bool { return !strings.HasSuffix(key, "00") }) // remote reads are slow
+	require.NoError(t, c.read(s))
+	c.base = c.files.write(t, s, 1, nil, true)
 	require.NoError(t, c.attempt(newHost(t, t.TempDir())))
 }
 

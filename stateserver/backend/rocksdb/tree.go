@@ -45,6 +45,7 @@ func partPrefix(tree int) string {
 func (s *State) addTree() (*tree, error) {
 	t := &tree{id: len(s.trees)}
 	d := &disk{FS: s.fs, life: &s.life, take: s.takeDisk, yield: s.yield, root: filepath.Join(s.dir, fmt.Sprint("db-", t.id)) + string(filepath.Separator)}
+	d.compacted = func(name string, size int64) { s.early.compacted(queuedTable{t, name}, size) }
 	t.fs = &tableFS{disk: d, store: s.b.store, prefix: partPrefix(t.id), tables: map[string]*table{}, removed: map[string]*table{}}
 	s.trees = append(s.trees, t)
 	return t, s.fs.MkdirAll(t.dir(), 0o700)
@@ -66,7 +67,6 @@ func (s *State) openTree(t *tree) error {
 	o := t.options()
 	o.Cache, o.FileCache, o.MemTableSize, o.LBaseMaxBytes = s.b.cache, s.b.files, memTable, baseLevel(s.memTable)
 	o.ReadOnly, o.DisableTableStats = s.readOnly && t.restored, s.readOnly
-	o.EventListener.CompactionEnd = func(c pebble.CompactionInfo) { s.early.compacted(t, c) }
 	t.readerOptions, t.room = readerOptions(o), newRoom(memTable)
 	return guarded(s.fail, func() (err error) {
 		if t.db, err = pebble.Open(t.dir(), o); err == nil {
