@@ -214,14 +214,16 @@ func TestLargeState_Generations(t *testing.T) {
 }
 
 // The state does not fit on the disk, so its tables are read from the storage. Then they are damaged there.
+// The first round writes slowly, because the changes of two checkpoint intervals must fit even if a busy disk delays the checkpoints.
 func TestLargeState_LargerThanTheDisk(t *testing.T) {
-	c := &visited{t: t, rate: 80, Cluster: harness.InProcess(t, harness.Options{Size: 1, Tune: func(_ harness.Node, cfg *daemon.Config) {
+	c := &visited{t: t, rate: 35, Cluster: harness.InProcess(t, harness.Options{Size: 1, Tune: func(_ harness.Node, cfg *daemon.Config) {
 		cfg.StateCacheBytes, cfg.StateDiskBytes = 16<<20, visitedBytes*9/10
 	}})}
 	stop := c.start(false)
 	c.round()
 	c.nodesWith(1, "state_remote_bytes", 0)
 	stop()
+	c.rate = 160 // later rounds write only the counts
 	stop = c.start(false)
 	c.round()
 	stop()
