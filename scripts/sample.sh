@@ -57,7 +57,7 @@ if $list; then
 fi
 status=0 # one failure does not hide the others
 scripts/gotest.sh 'whole packages' 15m "${whole[@]}" -- -p=2 || status=1
-CGO_ENABLED=1 scripts/gotest.sh race 15m "${racing[@]}" -- -race -short -p=2 -parallel=4 || status=1
+CGO_ENABLED=1 scripts/gotest.sh race 20m "${racing[@]}" -- -race -short -p=2 -parallel=4 || status=1
 scripts/planted.sh "${bugs[@]}" || status=1
 scripts/gotest.sh 'scenarios in process' 15m ./integration -- -p=1 -parallel=2 -count=1 -run="$(either <<<"$in_process")" || status=1
 E2E_PKGS=$(cut -d' ' -f1 <<<"$processes" | sort -u | paste -sd ' ') \

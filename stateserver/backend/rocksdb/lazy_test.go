@@ -22,6 +22,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/race"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -383,6 +384,9 @@ func (d *haltingDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, er
 
 // One compaction can write more than the disk holds, so its first tables must be able to leave before it ends.
 func TestUploadEarly_DoesNotWaitForTheEndOfACompaction(t *testing.T) {
+	if race.Enabled {
+		t.Skip("a compaction of several tables takes minutes under the race detector")
+	}
 	c := &checkpointed{t: t, writer: newHost(t, t.TempDir()), files: newStorage(), want: map[string]string{}, random: rand.New(rand.NewPCG(1, 2))}
 	disk := &haltingDisk{FS: c.writer.fs, resume: make(chan struct{})}
 	resume := sync.OnceFunc(func() { close(disk.resume) })
