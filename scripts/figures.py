@@ -25,6 +25,10 @@ NAMES = {
     "bytewax": "Bytewax",
     "pathway": "Pathway",
 }
+# Where the state of a row is. Each has its own mean, because Flink is several times faster on the heap.
+BACKENDS = "on the heap", "on `rocksdb`"
+# Flink's program for this query does more work than Holdfast's, so its ratio is in no mean.
+UNEQUAL_QUERY = "table"
 
 
 def result(name: str) -> Any:
@@ -130,10 +134,19 @@ def by_row(columns: dict[str, dict[str, float]]) -> str:
     return markdown(["row", *columns], [[row, *(number(c[row]) if row in c else "" for c in columns.values())] for row in rows])
 
 
-def quoted(column: dict[str, float], with_mean: bool = False) -> dict[str, float]:
+def quoted(column: dict[str, float]) -> dict[str, float]:
     """A column whose rows are named in backquotes."""
-    mean = {"geometric mean": statistics.geometric_mean(column.values())} if with_mean else {}
-    return {f"`{row}`": value for row, value in column.items()} | mean
+    return {f"`{row}`": value for row, value in column.items()}
+
+
+def on(backend: str, column: dict[str, float]) -> dict[str, float]:
+    """The rows of the comparison with Flink that count for one of BACKENDS."""
+    chosen = {}
+    for row, value in column.items():
+        query, *settings = row.split(":")
+        if query != UNEQUAL_QUERY and ("rocksdb" in settings) == ("rocksdb" in backend):
+            chosen[row] = value
+    return chosen
 
 
 def provenance(name: str) -> str:
@@ -150,13 +163,18 @@ def provenance(name: str) -> str:
 
 
 def flink() -> str:
-    """The headline rows in Go and Java, beside a warm Flink."""
+    """The headline rows in Go and Java, beside a warm Flink: a table for each backend."""
     report = result("flink")
-    columns = {"Flink": quoted(rates(report, "flink"))}
-    for system in "go", "java":
-        columns[NAMES[system]] = quoted(rates(report, system))
-        columns[f"{NAMES[system]} against Flink"] = quoted(against(report, system, "flink"), with_mean=True)
-    return f"{provenance('flink')}\n\n{by_row(columns)}"
+    parts = [provenance("flink")]
+    for backend in BACKENDS:
+        columns = {"Flink": quoted(on(backend, rates(report, "flink")))}
+        for system in "go", "java":
+            ratio = on(backend, against(report, system, "flink"))
+            mean = {"geometric mean": statistics.geometric_mean(ratio.values())}
+            columns[NAMES[system]] = quoted(on(backend, rates(report, system)))
+            columns[f"{NAMES[system]} against Flink"] = quoted(ratio) | mean
+        parts += [f"With the state {backend}:", by_row(columns)]
+    return "\n\n".join(parts)
 
 
 PYTHON_PEERS = "quix", "bytewax", "pathway"
@@ -231,22 +249,32 @@ def large_state() -> str:
     return f"{machines({'large-state': report})} [Raw result](figures/large-state.json).\n\n{markdown(['', *columns], rows)}"
 
 
+def spread(values: list[float]) -> str:
+    """The least and the most of the ratios of several cases."""
+    return f"from {number(min(values))} to {number(max(values))} times in {len(values)} cases"
+
+
+def large_state_ratios() -> str:
+    """Holdfast against Flink in records per core-second, at each size of the state."""
+    rate = {(r["system"], r["gb"]): r["records_per_core_second"] for r in result("large-state")["results"]}
+    sizes = sorted({gb for _, gb in rate})
+    return ", ".join(f"{number(rate['holdfast', gb] / rate['flink', gb])} times at {gb:g} GB" for gb in sizes)
+
+
 def headline() -> str:
     """The few figures of the README."""
     rows = []
-    for system in "go", "java":
-        ratio = against(result("flink"), system, "flink")
-        worst = min(ratio, key=ratio.__getitem__)
-        mean = number(statistics.geometric_mean(ratio.values()))
-        what = f"windows, state and joins in {NAMES[system]} against a warm Flink, at parallelism 2"
-        rows.append([what, f"{mean} times in the mean of {len(ratio)} cases, and {number(ratio[worst])} in the worst (`{worst}`)"])
+    for backend in BACKENDS:
+        for system in "go", "java":
+            each = list(on(backend, against(result("flink"), system, "flink")).values())
+            what = f"windows, state and joins in {NAMES[system]} against a warm Flink, {backend}"
+            rows.append([what, f"{number(statistics.geometric_mean(each))} times in the geometric mean, {spread(each)}"])
+    rows.append(["random updates of large state in Go against Flink, on `rocksdb`", large_state_ratios()])
     peers = [against(result("python"), "python", peer) for peer in PYTHON_PEERS]
     least = [min(ratio[row] for ratio in peers if row in ratio) for row in rates(result("python"), "python")]
-    spread = f"from {number(min(least))} to {number(max(least))} times in {len(least)} cases"
-    rows.append(["Python against the fastest of Quix Streams, Bytewax and Pathway", spread])
+    rows.append(["Python against the fastest of Quix Streams, Bytewax and Pathway", spread(least)])
     each = [r["per_core_second"]["median"] for name in ("connectors", "avro", "avro-nodes") for r in ratios(result(name), "go", "flink")]
-    spread = f"from {number(min(each))} to {number(max(each))} times in {len(each)} cases"
-    rows.append(["PostgreSQL, Parquet, Avro and CSV in Go against a warm Flink, in rows per core-second", spread])
+    rows.append(["PostgreSQL, Parquet, Avro and CSV in Go against a warm Flink", spread(each)])
     return markdown(["", ""], rows)
 
 
