@@ -46,7 +46,7 @@ is a process that does nothing else, and all must have read the same. Topics are
 			return err
 		}
 		if len(f.Operator) > 1 && !hasLibrdkafka() {
-			return exit.Errorf(exit.Failure, "one of the readers is librdkafka, which this build does not have; `make bench-intake` builds one that does")
+			return exit.Errorf(exit.Failure, "one of the readers is librdkafka, which this build does not have; `scripts/bench-kafka.sh intake` builds one that does")
 		}
 		return p.benched(true, func(cfg bench.Config) error {
 			r, err := bench.Intake(ctx, cfg, f)

@@ -9,7 +9,7 @@ import (
 )
 
 // BenchmarkCounter counts 100,000 keys from the embedded Kafka, with a client that does as little as one can. It is for profiles: broker,
-// node and client are one process. `make bench-clients` has the figures.
+// node and client are one process. `holdfast bench count --client` measures separate processes.
 func BenchmarkCounter(b *testing.B) {
 	const records, keys = 1_000_000, 100_000
 	c, broker := cluster(b, 1), newBroker(b, []string{"in"})
