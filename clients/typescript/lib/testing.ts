@@ -324,6 +324,7 @@ export class TestRun {
     return {
       strict: this.#strict,
       ownLag: this.#lags[index]?.ownLag ?? 0,
+      takesProvisional: this.#lags[index]?.takesProvisional ?? false,
       now: (clock = "event") => this.#now(index, clock),
       at: (time, clock, fire, waits = false) => this.#timers.set(fire, { step: index, time, clock, waits, fire }),
       put: (item, output = 0) => this.#begin(index, output, item),

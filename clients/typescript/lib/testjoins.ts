@@ -31,6 +31,7 @@ type Kept = Item & { pairs: Map<Kept, Stamp | undefined>; alone?: Stamp }
 
 function intervalJoin({ leftOuter, lowerMs, upperMs }: Join, host: Host): Keyed {
   const [lefts, rights, lower, upper] = [new Set<Kept>(), new Set<Kept>(), Number(lowerMs), Number(upperMs)]
+  const untilFinal = host.strict || host.takesProvisional // a value then stays at least until its own time
 
   async function emitAlone(left: Kept): Promise<void> {
     if (!leftOuter || !lefts.has(left) || left.pairs.size || left.alone) return
@@ -43,7 +44,7 @@ function intervalJoin({ leftOuter, lowerMs, upperMs }: Join, host: Host): Keyed 
    * backlog, so the value waits as if its time were the current watermark.
    */
   function awaitPartner(left: Kept, promptly: boolean): void {
-    const due = left.time + (host.strict ? Math.max(upper, 0) : upper)
+    const due = left.time + (untilFinal ? Math.max(upper, 0) : upper)
     const time = due > host.now() || promptly || host.strict ? due : host.now() + Math.max(upper, 1)
     host.at(time, "event", () => emitAlone(left), host.strict && !promptly)
   }
@@ -68,7 +69,7 @@ function intervalJoin({ leftOuter, lowerMs, upperMs }: Join, host: Host): Keyed 
       await emitAlone(item)
       mine.delete(item)
     }
-    host.at(host.strict || item.label?.stamp ? until : lastPartner, "data", giveUp, host.strict)
+    host.at(untilFinal ? until : lastPartner, "data", giveUp, host.strict)
     if (!argument) awaitPartner(item, !!item.label?.stamp)
     for (const other of [...others].filter((one) => !isWithdrawn(one)).sort((a, b) => a.time - b.time)) {
       const [left, right] = argument ? [other, item] : [item, other]

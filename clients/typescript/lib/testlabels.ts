@@ -34,6 +34,8 @@ export function isStateless({ function: f, inputs }: Step): boolean {
 export interface Lags {
   lag: number
   ownLag: number
+  /** Whether an input can have provisional values. */
+  takesProvisional: boolean
 }
 
 /** Computes the lags of all steps, as a node does. */
@@ -52,6 +54,7 @@ export function lagsOf(steps: Step[], strict: boolean): Lags[] {
     found.push({
       lag: Math.max(0, ...before.map(({ lag, ownLag }) => lag + ownLag)),
       ownLag: Number((window ?? join)?.allowedLatenessMs ?? 0) + grace,
+      takesProvisional: takes,
       provisional: makes || (takes && (isStateless(step) || (!!join && !by))),
     })
   }

@@ -32,6 +32,8 @@ export interface Host {
   readonly strict: boolean
   /** How long the step may still change a result after data time has passed that result. */
   readonly ownLag: number
+  /** Whether an input of the step can have provisional values. */
+  readonly takesProvisional: boolean
   now(clock?: Clock): number
   /** With `waits`, a timer whose time has already passed waits for the next watermark. */
   at(time: number, clock: Clock, fire: () => Promise<void>, waits?: boolean): void

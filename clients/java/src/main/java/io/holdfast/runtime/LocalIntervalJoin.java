@@ -46,8 +46,9 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
             return; // late
         }
         boolean provisional = row.label().stamp() != null;
-        Kept mine = new Kept(row, runner.strict || provisional ? until : lastPartner);
-        mine.due = runner.strict ? until : lastPartner;
+        boolean untilFinal = runner.strict || runner.lags.takesProvisional[index];
+        Kept mine = new Kept(row, untilFinal ? until : lastPartner);
+        mine.due = mine.until;
         if (mine.due <= runner.watermarks[index] && !runner.strict && !provisional) {
             // The record's partner is probably in the same backlog. So delay the unmatched result as if the record's time were
             // the current watermark.

@@ -13,11 +13,14 @@ import java.util.List;
 final class LocalLags {
     final long[] ofInputs;
     final long[] ofResults;
+    /** Whether an input of each step can have provisional records. */
+    final boolean[] takesProvisional;
     private final boolean[] provisional;
 
     LocalLags(List<Step> steps, boolean strict) {
         ofInputs = new long[steps.size()];
         ofResults = new long[steps.size()];
+        takesProvisional = new boolean[steps.size()];
         provisional = new boolean[steps.size()];
         for (int i = 0; i < steps.size(); i++) {
             Step step = steps.get(i);
@@ -29,6 +32,7 @@ final class LocalLags {
                     takes |= provisional[from] && !(steps.get(from).hasWindow() && input.getOutput() == 1);
                 }
             }
+            takesProvisional[i] = takes;
             plan(i, step, takes, strict);
         }
     }
