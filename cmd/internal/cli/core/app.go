@@ -95,30 +95,33 @@ func (a *App) signals() (context.Context, func()) {
 	ch := make(chan os.Signal, 2)
 	done := make(chan struct{})
 	signal.Notify(ch, syscall.SIGINT, syscall.SIGTERM)
-	bug.Go(func() {
-		var first time.Time
-		for {
-			select {
-			case <-done:
-				return
-			case <-ch:
-			}
-			if first.IsZero() {
-				first = time.Now()
-				cancel()
-			} else if time.Since(first) < sameSignal {
-				continue
-			} else if hook := a.OnSecondSignal.Load(); hook != nil {
-				(*hook)()
-			} else {
-				os.Exit(int(exit.Interrupted))
-			}
-		}
-	})
+	bug.Go(func() { a.watchSignals(ch, done, cancel) })
 	return ctx, func() {
 		signal.Stop(ch)
 		close(done)
 		cancel()
+	}
+}
+
+// watchSignals calls cancel at the first signal, and acts on later ones, until done is closed.
+func (a *App) watchSignals(ch <-chan os.Signal, done <-chan struct{}, cancel func()) {
+	var first time.Time
+	for {
+		select {
+		case <-done:
+			return
+		case <-ch:
+		}
+		if first.IsZero() {
+			first = time.Now()
+			cancel()
+		} else if time.Since(first) < sameSignal {
+			continue
+		} else if hook := a.OnSecondSignal.Load(); hook != nil {
+			(*hook)()
+		} else {
+			os.Exit(int(exit.Interrupted))
+		}
 	}
 }
 
