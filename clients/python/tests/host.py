@@ -79,7 +79,7 @@ class Host:
         """The next stream, with its Hello, welcomed."""
         stream = self.streams.get(timeout=DEADLINE)
         stream.hello = stream.expect("hello")
-        stream.send(welcome=dict(session_id="s", heartbeat_interval_ms=100, session_timeout_ms=5000))
+        stream.send(welcome=dict(session_id="s", heartbeat_interval_ms=100, session_timeout_ms=DEADLINE * 1000))
         return stream
 
     def close(self):

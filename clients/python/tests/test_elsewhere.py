@@ -139,6 +139,8 @@ def test_coroutines_run_at_the_same_time_and_keep_the_order(attach):
         nonlocal together, most
         together += 1
         most = max(most, together)
+        while most < 100:  # no call ends before the capacity is used
+            await asyncio.sleep(0.01)
         await asyncio.sleep(0.05 if payment["n"] % 2 else 0.01)
         together -= 1
         return payment["n"]

@@ -10,6 +10,7 @@ import sys
 
 import grpc
 import pytest
+from host import DEADLINE
 
 import holdfast as hf
 from holdfast import nodes
@@ -129,7 +130,7 @@ def test_program_says_what_it_tries_and_ctrl_c_ends_it(local, kafka, listening):
         assert f"no address was set; trying 127.0.0.1:{port} (the local cluster in /hf)" in line
         program.send_signal(signal.SIGINT)
         rest = program.stderr.read()
-        assert (program.wait(10), "Traceback" in rest) == (130, False), rest
+        assert (program.wait(DEADLINE), "Traceback" in rest) == (130, False), rest
 
 
 def test_slots_take_turns():

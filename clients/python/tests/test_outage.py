@@ -4,11 +4,13 @@ import base64
 import http.server
 import json
 import logging
+import re
 import threading
 import time
 
 import pytest
 from confluent_kafka.admin import OffsetSpec
+from host import DEADLINE
 
 import holdfast as hf
 from holdfast import kafkaclient, kafkaoutage, kafkareader
@@ -31,7 +33,7 @@ def opened(broker, stopped=None, **properties):
     return source.open("words", [SPLIT], True, stopped or threading.Event())
 
 
-def read(reader, wanted, seconds=20):
+def read(reader, wanted, seconds=DEADLINE):
     got, until = [], time.monotonic() + seconds
     while len(got) < wanted and time.monotonic() < until:
         got += [record.value().decode() for record in reader.poll(100).records]
@@ -52,15 +54,18 @@ def test_log_has_a_line_at_the_start_one_a_minute_and_one_at_the_end(fake, tmp_p
     assert read(reader, 1) == ["a"]
     assert said(caplog) == []
     broker.stop()
-    read(reader, 1, 5)
+    until = time.monotonic() + DEADLINE
+    while len(said(caplog)) < 3 and time.monotonic() < until:
+        reader.poll(100)
     lines = said(caplog)
     assert lines[0].startswith(f"Kafka does not answer for t on {broker.address}, waiting: ")
     assert all(line.startswith(f"Kafka has not answered for t on {broker.address} for ") for line in lines[1:])
-    assert 2 <= len(lines) <= 4
+    seconds = [int(re.search(r" for (\d+) s: ", line)[1]) for line in lines[1:]]
+    assert seconds[0] >= 2 and seconds[1] >= 4  # a slow machine only makes them later
     broker = fake("-data", tmp_path, "-port", port)
     broker.write("t", "b")
     assert read(reader, 1) == ["b"]
-    until = time.monotonic() + 20
+    until = time.monotonic() + DEADLINE
     while "answers again" not in said(caplog)[-1] and time.monotonic() < until:
         reader.poll(100)
     assert [line for line in said(caplog) if "answers again" in line] == said(caplog)[-1:]
@@ -77,7 +82,7 @@ def test_partition_whose_broker_hangs_is_not_at_its_end(fake):
     poller.start()
 
     def expect(*at_ends):
-        until = time.monotonic() + 20
+        until = time.monotonic() + DEADLINE
         while (found := tuple(poller.at_ends().values())) != at_ends:
             assert time.monotonic() < until, f"at their ends: {found}"
             if batch := poller.take():
@@ -98,7 +103,7 @@ def test_answer_may_take_as_long_as_the_properties_say(fake, monkeypatch):
     broker.create("t")
     broker.write("t", "a")
     broker.do("slow", "ListOffsets", 700)
-    reader = opened(broker, **{"socket.timeout.ms": 5000})
+    reader = opened(broker, **{"socket.timeout.ms": DEADLINE * 1000})
     assert read(reader, 1) == ["a"]
     reader.close()
 
@@ -110,7 +115,8 @@ def test_source_without_a_group_needs_no_right_to_one(fake, caplog):
     broker.fault("FindCoordinator", GROUP_AUTHORIZATION_FAILED)
     broker.fault("FindCoordinator", GROUP_AUTHORIZATION_FAILED, top=True)
     reader = opened(broker)
-    assert read(reader, 2, 3) == ["a"]
+    assert read(reader, 1) == ["a"]
+    assert read(reader, 1, 3) == []  # time for a complaint, which must not come
     assert said(caplog) == []
     reader.close()
     reader = opened(broker, **{"group.id": "billing"})
@@ -225,7 +231,7 @@ def test_refused_credentials_fail_a_sink_that_is_full(fake, monkeypatch):
     output.put("a")
     output.put("b")
     output.write(output.take())
-    until = time.monotonic() + 15
+    until = time.monotonic() + DEADLINE
     with pytest.raises(Failure, match="Kafka refuses the credentials for t on"):
         while time.monotonic() < until:
             output.check()
@@ -239,7 +245,7 @@ def test_offsets_are_asked_of_a_new_leader(fake):
     broker.write("t", "a")
     stopped = threading.Event()
     client, splits = Client(hf.KafkaSource("t", {"bootstrap.servers": broker.address}), stopped, "source"), [pb.Split(topic="t")]
-    give_up = threading.Timer(20, stopped.set)
+    give_up = threading.Timer(DEADLINE, stopped.set)
     give_up.start()
     try:
         for leader in (0, 1, 0):

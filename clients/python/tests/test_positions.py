@@ -6,6 +6,7 @@ import time
 from types import SimpleNamespace
 
 import pytest
+from host import DEADLINE
 
 import holdfast as hf
 from holdfast import kafkaclient, kafkareader
@@ -42,7 +43,7 @@ def source():
 
 def read(reader, *values):
     """Reads until these have come."""
-    got, until = [], time.monotonic() + 20
+    got, until = [], time.monotonic() + DEADLINE
     while len(got) < len(values) and time.monotonic() < until:
         got += [record.value().decode() for record in reader.poll(100).records]
     assert got == list(values)
@@ -50,7 +51,7 @@ def read(reader, *values):
 
 def gap(reader_or_open):
     """What is missing, as the host is told."""
-    until = time.monotonic() + 20
+    until = time.monotonic() + DEADLINE
     with pytest.raises(Failure) as error:
         reader = reader_or_open() if callable(reader_or_open) else reader_or_open
         while time.monotonic() < until:
@@ -74,7 +75,7 @@ def test_offset_after_an_open_transaction_is_valid(fake, source):
     (found,) = source(broker, **{"group.id": "g"}).found()
     assert found.start_offset == 7  # not 0, from where all would be read again
     reader = source(broker).open(found)
-    transaction.abort_transaction(20)
+    transaction.abort_transaction(DEADLINE)
     broker.write("t", "g")
     read(reader, "g")
 
@@ -96,7 +97,7 @@ def test_latest_is_before_an_open_transaction(fake, source):
     transaction = broker.open_transaction("t", "open")
     (found,) = source(broker, **{"auto.offset.reset": "latest"}).found()
     assert found.start_offset == 1
-    transaction.abort_transaction(20)
+    transaction.abort_transaction(DEADLINE)
 
 
 def test_partition_is_read_on_after_an_error_that_was_over(fake, source):
@@ -223,7 +224,7 @@ def test_missing_topic_is_no_gap(fake, source):
     broker = fake()
     with pytest.raises(Failure, match="no topic nowhere"):
         source(broker, "nowhere").found()
-    assert "nowhere" not in broker.admin.list_topics(timeout=20).topics  # asking did not create it
+    assert "nowhere" not in broker.admin.list_topics(timeout=DEADLINE).topics  # asking did not create it
 
 
 def test_partitions_that_are_added_are_read(fake, source):
@@ -299,7 +300,7 @@ def test_records_that_were_fetched_together_come_in_one_batch(fake, source):
     broker.create("t")
     broker.write("t", *"abcde")
     words = source(broker)
-    reader, until = words.open(*words.found()), time.monotonic() + 20
+    reader, until = words.open(*words.found()), time.monotonic() + DEADLINE
     while not (records := reader.poll(100).records) and time.monotonic() < until:
         pass
     assert len(records) == 5

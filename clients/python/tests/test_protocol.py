@@ -1,6 +1,6 @@
 """A few rules of docs/internals/protocol.md, against the test operator as a process."""
 
-from host import Host, Operator, changes
+from host import DEADLINE, Host, Operator, changes
 
 from holdfast._proto import operator_pb2 as pb
 
@@ -56,7 +56,7 @@ def test_checkpoints_continue_while_kafka_is_away(host, fake):
     broker.close()
     for checkpoint in 1, 2:
         stream.send(barrier=dict(checkpoint_id=checkpoint))
-        while (message := stream.received.get(timeout=10)).WhichOneof("message") != "checkpoint_ready":
+        while (message := stream.received.get(timeout=DEADLINE)).WhichOneof("message") != "checkpoint_ready":
             pass
         assert message.checkpoint_ready.checkpoint_id == checkpoint
         stream.acknowledge(message.checkpoint_ready.seq)

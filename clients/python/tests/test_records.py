@@ -2,8 +2,10 @@
 
 import json
 import threading
+import time
 
 import pytest
+from host import DEADLINE
 
 import holdfast as hf
 from holdfast import jobreport
@@ -191,17 +193,16 @@ def test_source_may_not_read_its_dead_letters(host, kafka):
 def test_deserializer_sees_headers_and_nulls(host, kafka, capsys):
     kafka.write("headers", "a", headers={"trace": b"1"})
     kafka.write("headers", None)
-    seen = threading.Event()
 
     def whole(record):
-        if record.value() is None:
-            seen.set()
         return record.headers(), record.key(), record.value()
 
     stream, running = run(host, kafka, "headers", lambda env, source: env.from_source(source, whole).print())
     stream.assign(10, "headers")
-    assert seen.wait(30)
-    threading.Event().wait(0.5)
+    printed, until = "", time.monotonic() + DEADLINE
+    while printed.count("\n") < 2 and time.monotonic() < until:
+        time.sleep(0.01)
+        printed += capsys.readouterr().out
     stream.send(job_ended=dict(status=job.JOB_STATUS_FINISHED))
     running.join(30)
-    assert capsys.readouterr().out.splitlines() == ["([('trace', b'1')], None, b'a')", "(None, None, None)"]
+    assert (printed + capsys.readouterr().out).splitlines() == ["([('trace', b'1')], None, b'a')", "(None, None, None)"]

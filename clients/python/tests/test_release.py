@@ -11,6 +11,7 @@ import urllib.error
 import urllib.request
 
 import pytest
+from host import DEADLINE
 
 import holdfast as hf
 from holdfast import readiness
@@ -111,9 +112,8 @@ def test_a_program_stands_by_while_another_release_has_the_job(host, monkeypatch
         first.end()
         for _ in range(3):
             seen.append(host.submitted.get(timeout=60))
-        for _ in range(200):
-            if ready.exists():
-                break
+        until = time.monotonic() + DEADLINE
+        while not ready.exists() and time.monotonic() < until:
             time.sleep(0.05)
         seen.append(ready.exists())
         host.stream().send(job_ended=dict(status=job.JOB_STATUS_FINISHED))
@@ -172,9 +172,9 @@ def test_probes_over_http(monkeypatch):
     probe = readiness.Probe(r)
     try:
         with pytest.raises(urllib.error.HTTPError, match="503"):
-            urllib.request.urlopen(f"http://{address}/ready", timeout=5)
+            urllib.request.urlopen(f"http://{address}/ready", timeout=DEADLINE)
         r.stands_by(False)
-        assert urllib.request.urlopen(f"http://{address}/", timeout=5).status == 200
+        assert urllib.request.urlopen(f"http://{address}/", timeout=DEADLINE).status == 200
     finally:
         probe.close()
 

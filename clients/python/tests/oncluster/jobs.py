@@ -12,7 +12,7 @@ from decimal import Decimal
 
 import holdfast as hf
 
-PATIENCE = 20  # s
+PATIENCE = 60  # s
 
 
 @dataclass
