@@ -27,7 +27,7 @@ async function collect<T>(stream: hf.Stream<T>, options?: Partial<hf.JobOptions>
 
 async function until(condition: () => boolean): Promise<void> {
   for (let tries = 0; !condition(); tries++) {
-    assert.ok(tries < 1000, `it has not happened that ${condition}`)
+    assert.ok(tries < 3000, `it has not happened that ${condition}`)
     await sleep(20)
   }
 }

@@ -15,11 +15,11 @@ function frame(response: DeepPartial<RunResponse>): Buffer {
   return data
 }
 
-/** A node that says this on its first stream, that on the next one, and so on, in pieces of three bytes. */
+/** A node that says this on its first stream, that on the next one, and the last on all others, in pieces of three bytes. */
 async function node(t: TestContext, ...streams: Buffer[]) {
   const server = createServer().on("sessionError", () => {})
   server.on("stream", async (stream) => {
-    const data = streams.shift() ?? Buffer.alloc(0)
+    const data = (streams.length > 1 ? streams.shift() : streams[0]) ?? Buffer.alloc(0)
     stream.on("error", () => {}).respond({ ":status": 200 })
     for (let at = 0; at < data.length; at += 3) await new Promise((written) => stream.write(data.subarray(at, at + 3), written))
   })
