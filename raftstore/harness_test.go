@@ -20,7 +20,7 @@ import (
 )
 
 // patience is how long a test waits for something before it fails.
-const patience = 30 * time.Second
+var patience = await.Patience()
 
 // Command types of the toy machine.
 const (

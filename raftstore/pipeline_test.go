@@ -76,7 +76,7 @@ func TestPipeline_SendsWithoutAReader(t *testing.T) {
 	select {
 	case err := <-done:
 		require.NoError(t, err)
-	case <-time.After(10 * time.Second):
+	case <-time.After(patience):
 		t.Fatal("a send waits for somebody to read answers")
 	}
 	for n := range sends {

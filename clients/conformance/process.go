@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/child"
 )
 
@@ -99,9 +100,4 @@ func (p *Process) Terminate() {
 
 // Patience returns how long a scenario waits for what must come: a process of a language with a slow start on a busy machine.
 // HOLDFAST_TEST_PATIENCE, a duration, changes it.
-func Patience() time.Duration {
-	if d, err := time.ParseDuration(os.Getenv("HOLDFAST_TEST_PATIENCE")); err == nil && d > 0 {
-		return d
-	}
-	return 20 * time.Second
-}
+func Patience() time.Duration { return await.Patience() }

@@ -57,8 +57,8 @@ func TestExecute_StandsByWhileAnotherReleaseHasTheJob(t *testing.T) {
 	offsets(env, datagen.Options{}).PrintTo(&syncBuffer{})
 	done := execute(t, env)
 	h.AcceptWelcome().End(superseded(t, nil))
-	await.Until(t, 5*time.Second, "the program is ready while it stands by", func() bool { _, err := os.Stat(ready); return err == nil })
-	again := h.Waiting(30 * time.Second)
+	await.Until(t, faketest.Patience, "the program is ready while it stands by", func() bool { _, err := os.Stat(ready); return err == nil })
+	again := h.Waiting(faketest.Patience)
 	if again == nil || again.Hello.GetJobId() != "fourth" {
 		t.Fatalf("the next stream is %v", again)
 	}
@@ -97,11 +97,12 @@ func TestExecute_IsNotReadyAfterAFailedTrial(t *testing.T) {
 	}
 	env := testEnv(h.Address)
 	offsets(env, datagen.Options{}).PrintTo(&syncBuffer{})
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	stopped := make(chan error, 1)
 	go func() { stopped <- env.Execute(ctx, "job") }()
 	<-h.Submitted
+	time.AfterFunc(2*time.Second, cancel) // a slow program may pass by mistake, but a correct one never fails
 	for ctx.Err() == nil {
 		if _, err := os.Stat(ready); err == nil {
 			t.Fatal("it says that it is ready")

@@ -16,6 +16,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
+// callTimeout bounds one try of a call that is tried again, since its node may not answer.
 const callTimeout = 5 * time.Second
 
 // Failure is what a client learns from a status: it switches on the reason,
@@ -56,7 +57,7 @@ func (c *Cluster) Anywhere(what string, f func(ctx context.Context, conn *grpc.C
 			if c.isDeaf(i) {
 				continue // it would wait for a leader
 			}
-			err = c.On(i, f)
+			err = c.OnWithin(i, callTimeout, f)
 			if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded {
 				last = err
 				return nil
@@ -67,9 +68,9 @@ func (c *Cluster) Anywhere(what string, f func(ctx context.Context, conn *grpc.C
 	return last
 }
 
-// On makes a call on one node.
+// On makes a call on one node, which must answer.
 func (c *Cluster) On(i int, f func(ctx context.Context, conn *grpc.ClientConn) error) error {
-	return c.OnWithin(i, callTimeout, f)
+	return c.OnWithin(i, Patience(), f)
 }
 
 // OnWithin is On with a deadline of its own.
@@ -114,7 +115,7 @@ func (c *Cluster) Describe(job string) (*holdfastv1.JobDescription, error) {
 
 // DescribeOn describes a job through one node, where others may not answer.
 func (c *Cluster) DescribeOn(i int, job string) (d *holdfastv1.JobDescription, err error) {
-	err = c.On(i, func(ctx context.Context, conn *grpc.ClientConn) error {
+	err = c.OnWithin(i, callTimeout, func(ctx context.Context, conn *grpc.ClientConn) error {
 		r, err := holdfastv1.NewJobServiceClient(conn).Describe(ctx, &holdfastv1.DescribeRequest{Job: job})
 		d = r.GetJob()
 		return err

@@ -391,8 +391,13 @@ func (c *Cluster) LeaderNow() (Leadership, error) {
 	return best, nil
 }
 
+// describe is one try of a poll. It soon gives up a node that does not answer.
 func (c *Cluster) describe(i int) (*holdfastv1.ClusterServiceDescribeResponse, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	return c.describeWithin(i, time.Second)
+}
+
+func (c *Cluster) describeWithin(i int, limit time.Duration) (*holdfastv1.ClusterServiceDescribeResponse, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	d, err := holdfastv1.NewClusterServiceClient(c.Conn(i)).Describe(ctx, &holdfastv1.ClusterServiceDescribeRequest{})
 	if err == nil {

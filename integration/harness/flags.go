@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/await"
 )
 
 // Heavier runs are asked for by environment variables, so that one command
@@ -135,12 +137,7 @@ func Outage() time.Duration {
 
 // Patience bounds every wait of a scenario (HOLDFAST_TEST_PATIENCE, a duration,
 // default 60s). It is no measure of speed: nothing should ever come near it.
-func Patience() time.Duration {
-	if d, err := time.ParseDuration(os.Getenv("HOLDFAST_TEST_PATIENCE")); err == nil && d > 0 {
-		return d
-	}
-	return 60 * time.Second
-}
+func Patience() time.Duration { return await.Patience() }
 
 // KeepLogs keeps the directories of clusters although the test passed
 // (HOLDFAST_TEST_KEEP, 0 or 1).

@@ -154,7 +154,7 @@ func (c *Cluster) member(through int, f func(context.Context, holdfastv1.Cluster
 
 // DescribeNode asks a node, running or removed, for its own view.
 func (c *Cluster) DescribeNode(i int) (*holdfastv1.ClusterServiceDescribeResponse, error) {
-	return c.describe(i)
+	return c.describeWithin(i, Patience())
 }
 
 // Retire counts a node that was removed as none of the cluster's.

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // MetricsAddress returns where a node that runs serves /metrics, /healthz and /readyz.
@@ -33,7 +32,7 @@ func (c *Cluster) HTTP(i int, path string) (code int, body string, err error) {
 	if err != nil {
 		return 0, "", err
 	}
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: Patience()}
 	r, err := client.Get("http://" + addr + path)
 	if err != nil {
 		return 0, "", err

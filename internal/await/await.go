@@ -3,12 +3,22 @@
 package await
 
 import (
+	"os"
 	"testing"
 	"time"
 )
 
 // `every` is the pause between two polls.
 const every = 2 * time.Millisecond
+
+// Patience returns how long a test waits for something that must happen: a minute, or the duration in HOLDFAST_TEST_PATIENCE. It
+// only ends tests that hang, so no correct run should come near it.
+func Patience() time.Duration {
+	if d, err := time.ParseDuration(os.Getenv("HOLDFAST_TEST_PATIENCE")); err == nil && d > 0 {
+		return d
+	}
+	return time.Minute
+}
 
 // Until polls until `ok` returns true, for at most `patience`. On timeout it fails the test with a message that names `what`, and
 // logs the result of each `instead` function, which describes the actual state.

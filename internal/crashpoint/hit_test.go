@@ -56,7 +56,7 @@ func TestHit_StoppedProcessLetsOthersMeet(t *testing.T) {
 		select {
 		case err := <-met:
 			require.NoError(t, err)
-		case <-time.After(10 * time.Second):
+		case <-time.After(await.Patience()):
 			t.Fatalf("round %d: the stopped process has the lock of the directory", round)
 		}
 		require.NoError(t, c.Release(held))

@@ -20,12 +20,13 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
-const patience = 30 * time.Second
+var patience = await.Patience()
 
 var serverOnly = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 

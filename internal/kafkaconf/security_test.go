@@ -17,12 +17,13 @@ import (
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
-const patience = 20 * time.Second
+var patience = await.Patience()
 
 // Handshakes with a Kafka that wants a certificate and a password. Its own certificate has
 // another name than its address.

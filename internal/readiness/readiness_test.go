@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/readiness"
@@ -32,11 +31,11 @@ func TestProbe_FileIsThereWhileReady(t *testing.T) {
 		t.Error("the file of an earlier process is still there")
 	}
 	ready.Store(true)
-	await.Until(t, 30*time.Second, "a file", func() bool { return exists(file) })
+	await.Until(t, await.Patience(), "a file", func() bool { return exists(file) })
 	ready.Store(false)
-	await.Until(t, 30*time.Second, "no file", func() bool { return !exists(file) })
+	await.Until(t, await.Patience(), "no file", func() bool { return !exists(file) })
 	ready.Store(true)
-	await.Until(t, 30*time.Second, "a file again", func() bool { return exists(file) })
+	await.Until(t, await.Patience(), "a file again", func() bool { return exists(file) })
 	p.Close()
 	if exists(file) {
 		t.Error("the file has outlived the probe")

@@ -57,7 +57,7 @@ func get(t *testing.T, d *Daemon, path string) (int, string) {
 func waitReady(t *testing.T, d *Daemon) {
 	t.Helper()
 	var body string
-	await.Until(t, 30*time.Second, "the node to be ready", func() bool {
+	await.Until(t, await.Patience(), "the node to be ready", func() bool {
 		code, said := get(t, d, "/readyz")
 		body = said
 		return code == http.StatusOK

@@ -78,7 +78,7 @@ func TestLink_ConnectionsBreak(t *testing.T) {
 		sender.do(func() { target.do(func() { ok = f() }) })
 		return ok
 	}
-	await.Until(t, 30*time.Second, "all records and their answers", func() bool {
+	await.Until(t, await.Patience(), "all records and their answers", func() bool {
 		return read(func() bool { return target.values() == strings.Join(want, " ") && sender.answered == 300 })
 	})
 }

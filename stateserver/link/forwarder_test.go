@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 )
 
-const testPatience = 10 * time.Second
+var testPatience = await.Patience()
 
 // fakeLink records what is sent on it and answers as told.
 type fakeLink struct {

@@ -13,10 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-const waitLimit = 20 * time.Second
+var waitLimit = await.Patience()
 
 // output is a directory with one process's file.
 type output struct {

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -28,7 +28,7 @@ import (
 // --listen, or ends at once.
 const childEnv = "HOLDFAST_NODES_TEST_CHILD"
 
-const waitLimit = 20 * time.Second
+var waitLimit = await.Patience()
 
 func TestMain(m *testing.M) {
 	switch os.Getenv(childEnv) {

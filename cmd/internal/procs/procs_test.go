@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -20,7 +21,7 @@ import (
 // instead of testing.
 const childEnv = "HOLDFAST_PROCS_TEST_CHILD"
 
-const waitLimit = 20 * time.Second
+var waitLimit = await.Patience()
 
 func TestMain(m *testing.M) {
 	switch mode := os.Getenv(childEnv); mode {

@@ -23,7 +23,7 @@ import (
 // it says instead of testing.
 const childEnv = "HOLDFAST_SUPERVISE_TEST_CHILD"
 
-const waitLimit = 20 * time.Second
+var waitLimit = await.Patience()
 
 func TestMain(m *testing.M) {
 	switch os.Getenv(childEnv) {

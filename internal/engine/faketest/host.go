@@ -18,11 +18,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Patience is how long a test waits for an expected event.
-const Patience = 10 * time.Second
+var Patience = await.Patience()
 
 // Host is a scripted node.
 type Host struct {

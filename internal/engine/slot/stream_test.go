@@ -298,6 +298,7 @@ func TestRule4_1_NoAnswerWhileTheSourceIsDown(t *testing.T) {
 
 func TestRule8_3_DrainFinishesTheRecordInHand(t *testing.T) {
 	r, s := running(t, testAssign(), nil)
+	r.slot.drainWithin = faketest.Patience
 	reached, release := r.blockOn("b")
 	defer release()
 	r.deliver(100, "a", "b", "c")

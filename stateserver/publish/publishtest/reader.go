@@ -3,7 +3,6 @@ package publishtest
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -12,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // Patience is the timeout of each wait in a test.
-var Patience = patience()
+var Patience = await.Patience()
 
 // Committed returns the records that a read_committed consumer sees in the topics now, by partition and in order.
 func Committed(t testing.TB, servers string, topics ...string) map[string][]*kgo.Record {
@@ -99,11 +99,4 @@ func stableEnds(t testing.TB, ctx context.Context, client *kgo.Client, topics []
 		}
 	}
 	return out
-}
-
-func patience() time.Duration {
-	if d, err := time.ParseDuration(os.Getenv("HOLDFAST_TEST_PATIENCE")); err == nil {
-		return d
-	}
-	return time.Minute
 }

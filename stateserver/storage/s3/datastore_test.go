@@ -23,9 +23,7 @@ func TestStage_PartsAreEqual(t *testing.T) {
 		sizes = append(sizes, cmp.Or(r.Header.Get("X-Amz-Decoded-Content-Length"), fmt.Sprint(r.ContentLength)))
 		return false
 	}))
-	c := config(server)
-	c.Timeout = 0
-	scheme, err := NewScheme(c)
+	scheme, err := NewScheme(config(server))
 	require.NoError(t, err)
 	dir := storage.Location{Scheme: "s3", Authority: "bucket", Path: "/out"}
 	store, err := scheme.OpenData(dir, dir, t.TempDir())

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/s3/s3test"
@@ -17,7 +18,14 @@ import (
 
 // config reaches a server of the test, and looks nowhere for credentials.
 func config(server *s3test.Server) Config {
-	return Config{Endpoint: server.URL, Region: "us-east-1", AccessKey: "made", SecretKey: "up", Timeout: 300 * time.Millisecond}
+	return Config{Endpoint: server.URL, Region: "us-east-1", AccessKey: "made", SecretKey: "up"}
+}
+
+// impatient is like config, but soon gives a silent server up. Any of its requests may time out on a busy machine.
+func impatient(server *s3test.Server) Config {
+	c := config(server)
+	c.Timeout = 300 * time.Millisecond
+	return c
 }
 
 func openBucket(t *testing.T, c Config, url string) storage.Storage {
@@ -37,7 +45,6 @@ func openIn(t *testing.T, scheme *Scheme, url string) storage.Storage {
 func TestS3_Suite(t *testing.T) {
 	server := s3test.New(t)
 	c := config(server)
-	c.Timeout = 0
 	n := 0
 	storagetest.Run(t, storagetest.Config{
 		Open: func(t *testing.T) storage.Storage {
@@ -53,9 +60,9 @@ func TestS3_Suite(t *testing.T) {
 // the rest.
 func TestS3_StalledBody(t *testing.T) {
 	server := s3test.New(t)
-	s := openBucket(t, config(server), "s3://bucket/p")
 	contents := storagetest.Contents(1, 100_000)
-	h := storagetest.Write(t, s, "f", contents)
+	h := storagetest.Write(t, openBucket(t, config(server), "s3://bucket/p"), "f", contents)
+	s := openBucket(t, impatient(server), "s3://bucket/p")
 	server.Inject(s3test.Times(2, s3test.On(http.MethodGet, s3test.Stall())))
 	began := time.Now()
 	got, err := storage.ReadAll(t.Context(), storage.WithRetry(s, storage.DefaultRetry), storage.Handle{File: &h})
@@ -67,7 +74,7 @@ func TestS3_StalledBody(t *testing.T) {
 // A server that takes connections and says nothing is an error that may heal.
 func TestS3_SilentServer(t *testing.T) {
 	server := s3test.New(t)
-	s := openBucket(t, config(server), "s3://bucket/p")
+	s := openBucket(t, impatient(server), "s3://bucket/p")
 	server.Inject(s3test.Silent())
 	if _, err := s.Stat(t.Context(), "f"); err == nil || storage.Permanent(err) {
 		t.Errorf("stat: %v", err)
@@ -88,7 +95,7 @@ func TestS3_PassesByItself(t *testing.T) {
 			server := s3test.New(t)
 			s := openBucket(t, config(server), "s3://bucket/p")
 			server.Inject(s3test.Times(6, f)) // more than one request is sent
-			soon := storage.RetryPolicy{Initial: time.Millisecond, Max: time.Millisecond, Elapsed: 20 * time.Second}
+			soon := storage.RetryPolicy{Initial: time.Millisecond, Max: time.Millisecond, Elapsed: await.Patience()}
 			_, err := storage.Put(t.Context(), s, "f", soon, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err })
 			if err != nil {
 				t.Error(err)
@@ -185,7 +192,6 @@ func TestS3_Headers(t *testing.T) {
 	} {
 		server := s3test.New(t)
 		conf := config(server)
-		conf.Timeout = 0
 		c.change(&conf)
 		s := openBucket(t, conf, "s3://bucket/p")
 		storagetest.Write(t, s, "small", nil)
@@ -217,7 +223,6 @@ func TestS3_ObjectLock(t *testing.T) {
 			"Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock parameters")(s, w, r)
 	})
 	c := config(server)
-	c.Timeout = 0
 	if err := storage.Probe(t.Context(), openBucket(t, c, "s3://bucket/p")); err != nil {
 		t.Error(err)
 	}

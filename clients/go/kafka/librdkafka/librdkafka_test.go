@@ -103,7 +103,7 @@ func TestReader_AsksForTokens(t *testing.T) {
 	}
 	defer r.Close()
 	var b source.Batch
-	for deadline := time.Now().Add(20 * time.Second); asked.Load() == 0; {
+	for deadline := time.Now().Add(time.Minute); asked.Load() == 0; {
 		if err := r.Poll(t.Context(), &b, 1, 1); err != nil || time.Now().After(deadline) {
 			t.Fatalf("no token was asked for: %v", err)
 		}
@@ -151,7 +151,7 @@ func TestSink_RefusedLogin(t *testing.T) {
 	}
 	select {
 	case <-failed:
-	case <-time.After(3 * refusedFor):
+	case <-time.After(refusedFor + time.Minute):
 		t.Fatal("nothing ends the attempt")
 	}
 	_, err = w.Safe()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -78,14 +79,14 @@ func TestLoad_KnowsWhatItsBatchesComeTo(t *testing.T) {
 }
 
 func TestCPUTime_OfAProcess(t *testing.T) {
-	for end := time.Now().Add(10 * time.Second); ; {
+	for end := time.Now().Add(await.Patience()); ; {
 		of, err := cpuOf(os.Getpid())
 		require.NoError(t, err)
 		if of > 0 && ownCPU() > 0 {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatal("no processor time in 10 s")
+			t.Fatal("the process has used no processor time")
 		}
 	}
 }

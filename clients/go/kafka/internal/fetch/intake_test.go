@@ -36,7 +36,7 @@ func TestReader_ReadsWhatWasWritten(t *testing.T) {
 	r.Add(splits)
 	next := make([]int64, 4)
 	var b source.Batch
-	for deadline := time.Now().Add(10 * time.Second); !r.Done(); b.Reset() {
+	for deadline := time.Now().Add(patience); !r.Done(); b.Reset() {
 		require.NoError(t, r.Poll(t.Context(), &b, 1000, 1<<20))
 		for i := range b.Len() {
 			p := b.Split(i)

@@ -19,7 +19,7 @@ import (
 
 const (
 	topic    = "in"
-	patience = 30 * time.Second
+	patience = time.Minute
 )
 
 // rig is a Kafka of three brokers, a writer, and a reader whose records are looked at: those of
