@@ -4,16 +4,12 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/internal/testport"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
-
-// memberCall bounds a change of the members.
-const memberCall = 30 * time.Second
 
 // beginning returns the flags that say how a node gets its cluster.
 func (n Node) beginning(initialCluster string) []string {
@@ -147,7 +143,7 @@ func (c *Cluster) Transfer(through, i int) error {
 }
 
 func (c *Cluster) member(through int, f func(context.Context, holdfastv1.ClusterServiceClient) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), memberCall)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience())
 	defer cancel()
 	return f(ctx, holdfastv1.NewClusterServiceClient(c.Conn(through)))
 }

@@ -66,7 +66,7 @@ type OperatorStateEntry struct{ Key, Value string }
 func (c *Cluster) SnapshotOperatorState(node int, path, uid, state string) (map[uint32][]OperatorStateEntry, error) {
 	c.t.Helper()
 	var out map[uint32][]OperatorStateEntry
-	err := c.OnWithin(node, snapshotTimeout, func(ctx context.Context, conn *grpc.ClientConn) error {
+	err := c.On(node, func(ctx context.Context, conn *grpc.ClientConn) error {
 		out = map[uint32][]OperatorStateEntry{}
 		s, err := holdfastv1.NewStateServiceClient(conn).ReadSnapshot(ctx, &holdfastv1.ReadSnapshotRequest{Path: path, OperatorUid: uid, StateName: state})
 		for err == nil {

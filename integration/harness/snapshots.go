@@ -7,15 +7,11 @@ import (
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
-
-// snapshotTimeout bounds a call that reads or deletes files.
-const snapshotTimeout = 30 * time.Second
 
 // SubmitFrom submits a job that begins from a snapshot; the error is the cluster's.
 func (c *Cluster) SubmitFrom(spec *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (jobID string, err error) {
@@ -177,7 +173,7 @@ func (c *Cluster) SnapshotCounts(node int, path, uid, state string) (map[string]
 // none of it; the error is the cluster's.
 func (c *Cluster) SnapshotEach(node int, path, uid, state string, each func(*holdfastv1.StateEntry) error) error {
 	c.t.Helper()
-	return c.OnWithin(node, snapshotTimeout, func(ctx context.Context, conn *grpc.ClientConn) error {
+	return c.On(node, func(ctx context.Context, conn *grpc.ClientConn) error {
 		s, err := holdfastv1.NewStateServiceClient(conn).ReadSnapshot(ctx, &holdfastv1.ReadSnapshotRequest{Path: path, OperatorUid: uid, StateName: state})
 		if err != nil {
 			return err
@@ -215,7 +211,7 @@ func (c *Cluster) DescribeSnapshot(path string) (*holdfastv1.SnapshotDescription
 // wrong.
 func (c *Cluster) VerifySnapshot(node int, path string) (problems []*holdfastv1.SnapshotProblem, done *holdfastv1.SnapshotVerified, err error) {
 	c.t.Helper()
-	err = c.OnWithin(node, snapshotTimeout, func(ctx context.Context, conn *grpc.ClientConn) error {
+	err = c.On(node, func(ctx context.Context, conn *grpc.ClientConn) error {
 		s, err := holdfastv1.NewStateServiceClient(conn).VerifySnapshot(ctx, &holdfastv1.VerifySnapshotRequest{Path: path})
 		if err != nil {
 			return err
