@@ -208,7 +208,7 @@ test-compat: build-bench venv-python postgres ## what releases offered to users 
 	scripts/gotest.sh compat $(UNIT_LIMIT) ./compat/... -- -parallel=4 -count=1 $(TEST_ARGS)
 
 # The release whose jobs `make test-upgrade` takes through a rolling upgrade.
-RELEASE ?= 100a2751
+RELEASE ?= e0ccdda4
 
 build/release-%/bin/compat-program: $(wildcard compat/programs/go/*.go)
 	rm -rf build/release-$*

@@ -107,7 +107,7 @@ func lock(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { file.Close() })
-	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(10 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
 			return
@@ -116,6 +116,18 @@ func lock(t *testing.T) {
 			t.Fatalf("another test has the stores open: %v", err)
 		}
 	}
+}
+
+// poll waits for a condition that takes a process to check. It pauses between two checks, which would otherwise occupy a core.
+func poll(t *testing.T, what string, ok func() bool, instead ...func() string) {
+	t.Helper()
+	await.Until(t, 2*time.Minute, what, func() bool {
+		if ok() {
+			return true
+		}
+		time.Sleep(150 * time.Millisecond)
+		return false
+	}, instead...)
 }
 
 // run is the output of a command of holdfast.

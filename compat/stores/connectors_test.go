@@ -2,27 +2,19 @@ package stores
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
-	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
 // The job of programs/python/connectors.py reads so many files of orders, which the customers place in turn.
 const orderFiles, ordersInAFile, customers = 3, 10_000, 5
-
-// database is the address that the job's specification has for PostgreSQL.
-const database = "127.77.0.4:15432"
 
 var withConnectors = []string{
 	"HOLDFAST_CONNECTOR_ALLOWED_ROOTS=file://" + root + "/data", "HOLDFAST_SECRET_PG=" + postgrestest.Password, patient,
@@ -31,14 +23,13 @@ var withConnectors = []string{
 // TestConnectors continues the job that each release left in the middle of a file, with output that was published and output that waited,
 // for tables and for files. In the end, each order must be there once.
 func TestConnectors(t *testing.T) {
-	checkout := filepath.Dir(filepath.Dir(check.Program(t, "holdfast")))
 	for _, store := range storesLike(t, "connectors/*.tar.xz") {
-		t.Run(strings.TrimSuffix(filepath.Base(store), ".tar.xz"), func(t *testing.T) {
+		t.Run(releaseOf(store), func(t *testing.T) {
 			db := postgrestest.Start(t)
 			c := open(t, store, withConnectors...)
 			db.Query(t, strings.Join(check.List(t, root+"/database.sql"), "\n"))
 			forward(t, database, db.Address)
-			c.connectors(t, checkout).finish(t)
+			c.connectors(t, thisCheckout(t)).finish(t)
 
 			// Files are read in any order, so only the set of each customer's numbers is known.
 			const orders = orderFiles * ordersInAFile
@@ -60,10 +51,7 @@ func TestConnectors(t *testing.T) {
 
 // TestConnectors_Write lets a release write its store, as compat/README.md describes.
 func TestConnectors_Write(t *testing.T) {
-	if *commit == "" {
-		t.Skip("-write-pending names no commit")
-	}
-	release, db := releasedCheckout(t), postgrestest.Start(t)
+	release, db := releaseToWrite(t), postgrestest.Start(t)
 	db.Query(t, "CREATE TABLE numbered (id int, customer text, n int); CREATE TABLE latest (id int, customer text PRIMARY KEY, n int)")
 	layOut(t)
 	for file := range orderFiles {
@@ -76,27 +64,42 @@ func TestConnectors_Write(t *testing.T) {
 	disconnect := forward(t, database, db.Address)
 	c := start(t, release+"/bin", root, append(withConnectors, fixedAddresses)...)
 	c.connectors(t, release, "COMPAT_SLOW=1")
-	await.Until(t, 2*time.Minute, "more than one file of orders in the table, and some in files", func() bool {
+	poll(t, "more than one file of orders in the table, and some in files", func() bool {
 		return db.Query(t, fmt.Sprint("SELECT count(*) > ", ordersInAFile, " FROM numbered"))[0] == "t" && len(rowsInFiles(t)) > 0
 	})
 	disconnect()
 	c.awaitCheckpoint(t, "connectors")
-	await.Until(t, time.Minute, "output that waits in every sink", func() bool {
-		var out struct{ Sinks []struct{ Records int } }
-		c.json(t, &out, "sink", "list", "connectors")
-		return !slices.ContainsFunc(out.Sinks, func(s struct{ Records int }) bool { return s.Records == 0 })
-	})
+	c.awaitWaitingOutput(t, "connectors", "appended", "upserted", "files")
 	t.Log(c.run(t, "describe", "connectors"))
 	c.run(t, "cluster", "stop", "--hard", "--dir", c.dir)
-	dump := check.Run(t, nil, db.Program("pg_dump"), "--no-owner", "--no-privileges", "postgres://postgres@"+db.Address+"/shop")
-	// Older versions of psql do not know \restrict.
-	check.Write(t, root+"/database.sql", slices.DeleteFunc(strings.Split(dump, "\n"), func(line string) bool { return strings.Contains(line, "restrict ") }))
+	dump(t, db)
 	pack(t, "connectors/"+*commit+".tar.xz", "data", "database.sql")
+}
+
+// awaitWaitingOutput waits until these sinks of a job have output that is not published.
+func (c *cluster) awaitWaitingOutput(t *testing.T, job string, uids ...string) {
+	t.Helper()
+	poll(t, fmt.Sprint("output that waits in the sinks ", uids, " of ", job), func() bool {
+		var out struct {
+			Sinks []struct {
+				UID     string `json:"operator_uid"`
+				Records int
+			}
+		}
+		c.json(t, &out, "sink", "list", job)
+		var waiting []string
+		for _, s := range out.Sinks {
+			if s.Records > 0 {
+				waiting = append(waiting, s.UID)
+			}
+		}
+		return !slices.ContainsFunc(uids, func(uid string) bool { return !slices.Contains(waiting, uid) })
+	})
 }
 
 // connectors starts the program with the client of a checkout.
 func (c *cluster) connectors(t *testing.T, checkout string, env ...string) *process {
-	command := pythonProgram(checkout, "connectors.py", root+"/data", "postgres://app@"+database+"/shop")
+	command := pythonProgram(checkout, "connectors.py", root+"/data", databaseURL)
 	return c.launch(t, command, "connectors", "rocksdb", env...)
 }
 
@@ -112,41 +115,4 @@ func rowsInFiles(t *testing.T) (rows []string) {
 	}
 	slices.Sort(rows)
 	return rows
-}
-
-// forward passes the connections to one address on to another, until the test ends or disconnect is called.
-func forward(t *testing.T, from, to string) (disconnect func()) {
-	t.Helper()
-	listener, err := net.Listen("tcp", from)
-	require.NoError(t, err)
-	ended := make(chan struct{})
-	pipe := func(a, b net.Conn) {
-		_, _ = io.Copy(a, b)
-		a.Close()
-	}
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			server, err := net.Dial("tcp", to)
-			if err != nil {
-				client.Close()
-				continue
-			}
-			go pipe(client, server)
-			go pipe(server, client)
-			go func() {
-				<-ended
-				client.Close()
-			}()
-		}
-	}()
-	disconnect = sync.OnceFunc(func() {
-		listener.Close()
-		close(ended)
-	})
-	t.Cleanup(disconnect)
-	return disconnect
 }

@@ -1,15 +1,12 @@
 package stores
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -39,13 +36,8 @@ const patient = "HOLDFAST_SESSION_TIMEOUT=6 s"
 // joins, timers, and records in flight. Each must give the results that were pending: when a program of this build takes
 // the job over, and when one starts from the job's savepoint on another backend at another parallelism.
 func TestPending(t *testing.T) {
-	stores, err := filepath.Glob("pending/*.tar.xz")
-	if err != nil || len(stores) == 0 {
-		t.Fatalf("no stores (%v)", err)
-	}
-	checkout := filepath.Dir(filepath.Dir(check.Program(t, "compat-program")))
-	for _, store := range stores {
-		t.Run(strings.TrimSuffix(filepath.Base(store), ".tar.xz"), func(t *testing.T) {
+	for _, store := range storesLike(t, "pending/*.tar.xz") {
+		t.Run(releaseOf(store), func(t *testing.T) {
 			c := open(t, store, withTokens...)
 			k := startTopics(t, broker)
 			k.write(t, "before", "backlog", "after")
@@ -53,13 +45,12 @@ func TestPending(t *testing.T) {
 			for _, l := range languages {
 				t.Run(l.name, func(t *testing.T) {
 					t.Parallel()
-					command := l.build(t, checkout)
+					command := l.program(t, thisCheckout(t), "pending")
 					t.Run("Running", func(t *testing.T) {
 						expectPending(t, c.pending(t, command, k, l.name, l.backend, asDeploy))
 					})
 					t.Run("Savepoint", func(t *testing.T) {
-						from := "HOLDFAST_EXECUTION_STATE_RECOVERY_PATH=file://" + one(t, root+"/files/savepoint-"+l.name+"/savepoint-*")
-						expectPending(t, c.pending(t, command, k, l.name+"-restored", l.other, asDeploy, from, "HOLDFAST_PARALLELISM=2"))
+						expectPending(t, c.pending(t, command, k, l.name+"-restored", l.other, append(l.fromSavepoint(t), asDeploy)...))
 					})
 				})
 			}
@@ -103,15 +94,22 @@ func (c *cluster) rules(t *testing.T) {
 	}
 }
 
-// awaitCheckpoint waits for a completed checkpoint that began after the call.
-func (c *cluster) awaitCheckpoint(t *testing.T, name string) {
+// awaitCheckpoint waits until each of these jobs has completed a checkpoint that began after the call.
+func (c *cluster) awaitCheckpoint(t *testing.T, names ...string) {
 	t.Helper()
-	var before job
-	c.json(t, &before, "describe", name)
-	await.Until(t, 2*time.Minute, "a new checkpoint of "+name, func() bool {
-		var now job
-		c.json(t, &now, "describe", name)
-		return now.Newest > before.Newest+1
+	newest := func() map[string]uint64 {
+		var all struct{ Jobs []job }
+		c.json(t, &all, "list")
+		byName := map[string]uint64{}
+		for _, j := range all.Jobs {
+			byName[j.Name] = j.Newest
+		}
+		return byName
+	}
+	before := newest()
+	poll(t, fmt.Sprint("a new checkpoint of ", names), func() bool {
+		now := newest()
+		return !slices.ContainsFunc(names, func(name string) bool { return now[name] <= before[name]+1 })
 	})
 }
 
@@ -139,13 +137,10 @@ func (c *cluster) inFlight(t *testing.T, name string) bool {
 
 // TestPending_Write lets a release write its store, as compat/README.md describes.
 func TestPending_Write(t *testing.T) {
-	if *commit == "" {
-		t.Skip("-write-pending names no commit")
-	}
-	release := releasedCheckout(t)
+	release := releaseToWrite(t)
 	commands := map[string][]string{}
 	for _, l := range languages {
-		commands[l.name] = l.build(t, release)
+		commands[l.name] = l.program(t, release, "pending")
 	}
 	layOut(t)
 	check.Write(t, root+"/files/tokens.yaml", tokens)
@@ -212,62 +207,4 @@ func pack(t *testing.T, store string, more ...string) {
 	script := `mkdir -p "$(dirname "$1")" && tar -C "$0" --format=posix --sort=name --owner=0 --group=0 --exclude='*.sock' --exclude=LOCK \
 		--exclude=cluster.lock -cf - cluster/cluster.json cluster/n1 cluster/n2 cluster/n3 files "${@:2}" | xz -9 >"$1"`
 	check.Run(t, nil, "bash", append([]string{"-o", "pipefail", "-c", script, root, store}, more...)...)
-}
-
-// TestPending_RollingUpgrade runs the programs of a release on its nodes, and replaces the nodes by those of this build, one
-// after the other, while windows are open. The programs are not restarted, and give the results of a job that nothing disturbed.
-func TestPending_RollingUpgrade(t *testing.T) {
-	release := releasedCheckout(t)
-	for _, l := range languages {
-		t.Run(l.name, func(t *testing.T) {
-			command := l.build(t, release)
-			home := t.TempDir()
-			if err := os.Mkdir(home+"/files", 0o700); err != nil {
-				t.Fatal(err)
-			}
-			c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=", patient)
-			k := startTopics(t, "127.0.0.1:0")
-			k.write(t, "before")
-			p := c.pending(t, command, k, l.name, l.backend)
-			before := check.List(t, "pending/before.txt")
-			p.awaitResults(t, before)
-			c.awaitCheckpoint(t, l.name)
-			c.holdfast, c.env = check.Program(t, "holdfast"), append(c.env, "HOLDFASTD="+check.Program(t, "holdfastd"))
-			for node := range 3 {
-				c.replace(t, node)
-				c.awaitCheckpoint(t, l.name)
-				if node == 0 {
-					k.write(t, "backlog")
-				}
-			}
-			c.run(t, "cluster", "verify")
-			k.write(t, "after")
-			want := without(slices.Concat(before, check.List(t, "pending/after.txt")), "clock")
-			if differs := difference(want, without(p.finish(t), "clock")); differs != "" {
-				t.Errorf("the results differ from those that the release gives:%s", differs)
-			}
-		})
-	}
-}
-
-// replace stops a node with SIGTERM, and starts the holdfastd of the cluster's environment on its data.
-func (c *cluster) replace(t *testing.T, node int) {
-	t.Helper()
-	var local struct{ Nodes []struct{ PID int } }
-	if err := json.Unmarshal([]byte(strings.Join(check.List(t, c.dir+"/cluster.json"), "\n")), &local); err != nil {
-		t.Fatal(err)
-	}
-	pid := local.Nodes[node].PID
-	if pid <= 1 {
-		t.Fatalf("cluster.json has the pid %d for node %d", pid, node+1)
-	}
-	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	await.Until(t, time.Minute, "the node to stop", func() bool {
-		// A process that has ended and that nobody has waited for is in the state Z.
-		state, err := exec.Command("ps", "-o", "state=", "-p", fmt.Sprint(pid)).Output()
-		return err != nil || strings.HasPrefix(strings.TrimSpace(string(state)), "Z")
-	})
-	c.run(t, "cluster", "start", "--dir", c.dir)
 }

@@ -22,53 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
-	"github.com/holdfast-io/holdfast/internal/await"
 )
-
-// language is the program "pending" of compat/programs in one language. Its job has the language's name.
-type language struct {
-	name string
-	// backend is that of the job in the store, and other that of the job that starts from its savepoint.
-	backend, other string
-}
-
-var languages = []language{
-	{"go", "filesystem", "memory"}, {"python", "rocksdb", "filesystem"}, {"typescript", "memory", "rocksdb"}, {"java", "filesystem", "rocksdb"},
-}
-
-// build compiles the program against the client of a checkout, and returns the command that starts it.
-func (l language) build(t *testing.T, checkout string) []string {
-	t.Helper()
-	programs, dir := filepath.Join(check.Root(), "compat", "programs"), t.TempDir()
-	switch l.name {
-	case "go":
-		return []string{checkout + "/bin/compat-program", "pending"}
-	case "python":
-		return pythonProgram(checkout, "pending.py")
-	case "typescript":
-		client := checkout + "/clients/typescript"
-		check.Run(t, nil, "make", "-s", "-C", client, "build")
-		check.Write(t, dir+"/package.json", []string{`{"type": "module"}`})
-		check.Write(t, dir+"/pending.ts", check.List(t, programs+"/typescript/pending.ts"))
-		check.Run(t, nil, "mkdir", dir+"/node_modules")
-		check.Run(t, nil, "ln", "-s", client, dir+"/node_modules/holdfast")
-		check.Run(t, nil, client+"/node_modules/.bin/tsc", "--strict", "--skipLibCheck", "--target", "es2023", "--module", "nodenext",
-			"--typeRoots", client+"/node_modules/@types", "--types", "node", dir+"/pending.ts")
-		return []string{"node", dir + "/pending.js"}
-	default:
-		check.Run(t, nil, "make", "-s", "-C", checkout+"/clients/java", "../../build/java/classes/.built")
-		path := checkout + "/build/java/classes:" + check.List(t, checkout+"/build/java/classpath")[0]
-		check.Run(t, nil, "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", path, "-d", dir, programs+"/java/Pending.java")
-		return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", dir + ":" + path, "Pending"}
-	}
-}
-
-// pythonProgram returns the command that starts a program of compat/programs/python with the client of a checkout.
-func pythonProgram(checkout, name string, args ...string) []string {
-	python := filepath.Join(check.Root(), "build", "venv-python", "bin", "python")
-	program := filepath.Join(check.Root(), "compat", "programs", "python", name)
-	return append([]string{"env", "PYTHONPATH=" + checkout + "/clients/python", python, "-B", program}, args...)
-}
 
 // topics is the Kafka that the programs read. Its records come in three parts: "before" and "after" of input.txt, and
 // between them "backlog". Until "after" is there the topic "stalled" cannot be read, so values wait for that table.
@@ -84,13 +38,20 @@ type topics struct {
 // firstMinute is the time that the seconds of input.txt count from.
 var firstMinute = time.UnixMilli(1_700_000_040_000)
 
+// startTopics serves the topics of the program "pending".
 func startTopics(t *testing.T, address string) *topics {
 	t.Helper()
-	k := &topics{parts: map[string][]*kgo.Record{}}
 	lines := check.List(t, "pending/input.txt")
 	for i := range 200 {
 		lines = append(lines, fmt.Sprintf("backlog backlog %d k%d %d", i, i%3, i+1))
 	}
+	return serveTopics(t, address, lines)
+}
+
+// serveTopics starts a Kafka with empty topics for lines of the form PART TOPIC SECOND KEY AMOUNT.
+func serveTopics(t *testing.T, address string, lines []string) *topics {
+	t.Helper()
+	k := &topics{parts: map[string][]*kgo.Record{}}
 	counts := map[string]int{}
 	for _, line := range lines {
 		var part, topic, key, amount string
@@ -232,16 +193,21 @@ func (p *process) finish(t *testing.T) []string {
 	return p.results()
 }
 
+func (p *process) expectRunning(t *testing.T) {
+	t.Helper()
+	select {
+	case <-p.ended:
+		t.Fatalf("the program ended early, with %v", p.err)
+	default:
+	}
+}
+
 // awaitResults waits until the program has printed these lines and no others, apart from those of the clock.
 func (p *process) awaitResults(t *testing.T, want []string) {
 	t.Helper()
 	var differs string
-	await.Until(t, 2*time.Minute, "the results of the first part of the input", func() bool {
-		select {
-		case <-p.ended:
-			t.Fatalf("the program ended early, with %v", p.err)
-		default:
-		}
+	poll(t, "the results of the first part of the input", func() bool {
+		p.expectRunning(t)
 		differs = difference(want, without(p.results(), "clock", "early"))
 		return differs == ""
 	}, func() string { return differs })
@@ -279,4 +245,13 @@ func releasedCheckout(t *testing.T) string {
 		t.Skip("HOLDFAST_TEST_RELEASE names no built checkout of a release; `make test-upgrade` builds one")
 	}
 	return checkout
+}
+
+// releaseToWrite returns the checkout of the release that is to write a store.
+func releaseToWrite(t *testing.T) string {
+	t.Helper()
+	if *commit == "" {
+		t.Skip("-write-pending names no commit")
+	}
+	return releasedCheckout(t)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
-	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // program runs that of compat/programs. It returns the last line of each key: all that its states have in the end,
@@ -77,7 +77,7 @@ func (c *cluster) running(t *testing.T, release, backend string, args ...string)
 	if backend == "memory" {
 		storage = "jobmanager"
 	}
-	await.Until(t, time.Minute, "a job that says what it waits for", func() bool { // that is in the JSON of the release too
+	poll(t, "a job that says what it waits for", func() bool { // that is in the JSON of the release too
 		var out struct {
 			WaitsFor string `json:"waits_for"`
 		}
@@ -104,7 +104,7 @@ func (c *cluster) restored(t *testing.T, release, backend string) {
 
 // awaitProblem waits until a sink says why it does not publish: that is in the JSON of the release too.
 func (c *cluster) awaitProblem(t *testing.T) {
-	await.Until(t, time.Minute, "a sink that says that Kafka is away", func() bool {
+	poll(t, "a sink that says that Kafka is away", func() bool {
 		var out struct {
 			Sinks []struct{ Problem struct{ Message string } }
 		}
@@ -128,7 +128,7 @@ func (c *cluster) output(t *testing.T, list string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(kafka.Close)
-	await.Until(t, time.Minute, "all output to be published", func() bool {
+	poll(t, "all output to be published", func() bool {
 		var out struct {
 			Sinks []struct{ Units int }
 		}
@@ -144,17 +144,18 @@ func (c *cluster) output(t *testing.T, list string) {
 		t.Fatal(err)
 	}
 	defer client.Close()
+	// All output is published, so a record that is written now comes after it.
+	const end = "the end"
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "results", Value: []byte(end)}).FirstErr())
 	var lines []string
-	for {
-		// A while longer than the records take to come, in which none may come twice.
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	for !slices.Contains(lines, end) {
 		fetches := client.PollFetches(ctx)
-		cancel()
-		if fetches.NumRecords() == 0 {
-			break
-		}
+		require.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) { lines = append(lines, string(r.Value)) })
 	}
+	lines = slices.DeleteFunc(lines, func(line string) bool { return line == end })
 	slices.Sort(lines)
 	same(t, list, lines)
 }

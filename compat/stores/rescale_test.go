@@ -4,8 +4,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/holdfast-io/holdfast/compat/internal/check"
 )
 
 // TestStores_Rescale merges the two subtasks of each running job, savepoint and retained checkpoint of a release into one.
@@ -33,16 +31,15 @@ func TestStores_Rescale(t *testing.T) {
 // TestPending_Rescale takes jobs over at twice their parallelism, from checkpoints with open windows, timers and records in flight. The
 // jobs in Go and Python cover both backends on hosts.
 func TestPending_Rescale(t *testing.T) {
-	checkout := filepath.Dir(filepath.Dir(check.Program(t, "compat-program")))
 	for _, store := range storesLike(t, "pending/*.tar.xz") {
-		t.Run(strings.TrimSuffix(filepath.Base(store), ".tar.xz"), func(t *testing.T) {
+		t.Run(releaseOf(store), func(t *testing.T) {
 			c := open(t, store, withTokens...)
 			k := startTopics(t, broker)
 			k.write(t, "before", "backlog", "after")
 			for _, l := range languages[:2] {
 				t.Run(l.name, func(t *testing.T) {
 					t.Parallel()
-					expectPending(t, c.pending(t, l.build(t, checkout), k, l.name, l.backend, asDeploy, "HOLDFAST_PARALLELISM=2"))
+					expectPending(t, c.pending(t, l.program(t, thisCheckout(t), "pending"), k, l.name, l.backend, asDeploy, "HOLDFAST_PARALLELISM=2"))
 				})
 			}
 		})
@@ -56,6 +53,12 @@ func storesLike(t *testing.T, pattern string) []string {
 		t.Fatalf("no stores (%v)", err)
 	}
 	return stores
+}
+
+// releaseOf returns the commit in the name of a store.
+func releaseOf(store string) string {
+	release, _, _ := strings.Cut(filepath.Base(store), ".")
+	return release
 }
 
 func (c *cluster) expectSubtasks(t *testing.T, name string, want int) {

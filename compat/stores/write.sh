@@ -6,7 +6,7 @@
 # run the jobs. What is left on the disk when all of them are killed becomes COMMIT.tar.gz here.
 #
 # Expected values come from the release, too:
-#   HOLDFAST_TEST_BIN=CHECKOUT/bin go test ./compat/stores -update
+#   HOLDFAST_TEST_BIN=CHECKOUT/bin go test ./compat/stores -run 'Stores$/COMMIT' -update
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 release=$(cd "${1:?usage: write.sh CHECKOUT}" && pwd)

@@ -5,6 +5,8 @@
 //	go settings    everything that an environment can be told
 //	go connectors  Kafka, files, and a source and a sink of the program's own
 //	go pending     windows of every kind, joins and timers
+//	go revisions   provisional results, final results, distinct and top
+//	go tables      copies of tables of PostgreSQL
 package main
 
 import (
@@ -20,9 +22,10 @@ import (
 func main() {
 	programs := map[string]func(context.Context, []string) error{
 		"kinds": runKinds, "settings": runSettings, "connectors": runConnectors, "pending": runPending,
+		"revisions": runRevisions, "tables": runTables,
 	}
 	if len(os.Args) < 2 || programs[os.Args[1]] == nil {
-		slog.Error("usage: go kinds|settings|connectors|pending [flags]")
+		slog.Error("usage: go kinds|settings|connectors|pending|revisions|tables [flags]")
 		os.Exit(2)
 	}
 	err := programs[os.Args[1]](context.Background(), os.Args[2:])
