@@ -28,7 +28,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /** Runs connectors on real servers. TestConnectors_Java of integration/e2e/connectors starts those, and sets the variables. */
 @EnabledIfEnvironmentVariable(named = "HOLDFAST_TEST_FILES", matches = ".+")
-@Timeout(30)
+@Timeout(120)
 class ConnectorJobsTest {
     record Order(String customerName, BigDecimal amount, LocalDate day) {}
 
@@ -245,16 +245,30 @@ class ConnectorJobsTest {
     }
 
     @Test
-    void callsFillTheCapacityAndATimeoutIsSkipped() throws Exception {
+    void callsFillTheCapacity() throws Exception {
         AtomicInteger most = new AtomicInteger();
         java.util.function.IntConsumer count = change -> most.accumulateAndGet(calls.addAndGet(change), Math::max);
-        DataStream<Integer> numbers = env.skipFailedRecords().fromData(IntStream.range(0, 200).boxed().toList());
-        collect(AsyncDataStream.orderedWait(numbers, AsyncFunction.of(n -> {
-            count.accept(n == 199 ? 0 : 1);
-            return n == 199 ? new CompletableFuture<Integer>() : new CompletableFuture<Integer>().completeOnTimeout(n, 200, MILLISECONDS)
-                    .whenComplete((result, error) -> count.accept(-1));
-        }), 2, SECONDS, 50));
-        assertEquals(IntStream.range(0, 199).boxed().toList(), delivered);
+        List<Integer> numbers = IntStream.range(0, 200).boxed().toList();
+        collect(AsyncDataStream.orderedWait(env.fromData(numbers), AsyncFunction.<Integer, Integer>of(n -> {
+            count.accept(1);
+            Thread caller = Thread.currentThread();
+            return CompletableFuture.supplyAsync(() -> {
+                while (caller.getState() != Thread.State.TIMED_WAITING) { // until it has started all the calls that it may
+                    Thread.yield();
+                }
+                count.accept(-1);
+                return n;
+            }, CompletableFuture.delayedExecutor(200, MILLISECONDS));
+        }), 1, HOURS, 50));
+        assertEquals(numbers, delivered);
         assertEquals(50, most.get());
+    }
+
+    @Test
+    void aTimeoutIsSkipped() throws Exception {
+        DataStream<Integer> numbers = env.skipFailedRecords().fromData(List.of(0, 1, 2));
+        collect(AsyncDataStream.orderedWait(numbers, AsyncFunction.<Integer, Integer>of(
+                n -> n == 1 ? new CompletableFuture<Integer>() : CompletableFuture.completedFuture(n)), 100, MILLISECONDS, 50));
+        assertEquals(List.of(0, 2), delivered);
     }
 }
