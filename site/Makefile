@@ -12,7 +12,7 @@ site: test references pages
 	cp -r $(OUT)/api $(OUT)/html/
 	$(PYTHON) check.py $(OUT)/html
 
-pages: $(VENV)/.installed
+pages: $(VENV)
 	rm -rf $(OUT)/pages $(OUT)/html
 	cd .. && CGO_ENABLED=0 go run ./cmd/internal/reference $(OUT)/pages/reference
 	$(VENV)/bin/python stage.py $(OUT)/pages
@@ -27,16 +27,14 @@ references: node_modules/.installed
 	node_modules/.bin/typedoc --tsconfig ../clients/typescript/tsconfig.json --readme none --disableSources --logLevel Error \
 	  --out $(OUT)/api/typescript ../clients/typescript/lib/{index,testing}.ts
 
-test: $(VENV)/.installed
+test: $(VENV)
 	$(MAKE) -C .. venv-python
 	$(PYTHON) -m ruff check --config ../clients/python/pyproject.toml *.py
 	$(PYTHON) -m mypy --strict --ignore-missing-imports --disable-error-code import-untyped *.py
 	$(VENV)/bin/python -m unittest -q
 
-$(VENV)/.installed: requirements.txt
-	python3 -m venv --clear $(VENV)
-	$(VENV)/bin/python -m pip install --quiet --disable-pip-version-check --no-compile --requirement $<
-	touch $@
+$(VENV): requirements.txt
+	../scripts/venv.sh $@ $^
 
 node_modules/.installed: package-lock.json
 	npm ci --ignore-scripts --no-audit --no-fund
