@@ -16,7 +16,7 @@ wheel: $(BUILD) ## wheel and sdist into build/python-dist
 	$(BUILD)/bin/python -m build --no-isolation --outdir $(TOP)/build/python-dist .
 
 .PHONY: test
-test: check ## its own tests, four at a time; the conformance kit has those of the protocol
+test: $(VENV) ## its own tests, four at a time; the conformance kit has those of the protocol
 	$(PYTHON) -m pytest -q -n 4
 
 .PHONY: bench
@@ -49,9 +49,7 @@ docs: $(VENV) ## reference documentation from the docstrings into DOCS
 $(VENV): requirements-dev.txt requirements-build.txt
 $(BUILD): requirements-build.txt
 $(VENV) $(BUILD):
-	python3 -m venv --clear $@
-	$@/bin/python -m pip install --quiet --disable-pip-version-check --requirement $<
-	touch $@
+	$(TOP)/scripts/venv.sh $@ $^
 
 $(FLINK): # last what says that it is complete
 	$(FLINK_PYTHON) -m venv --clear $(@D)

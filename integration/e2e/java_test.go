@@ -165,7 +165,7 @@ func (e *javaExample) prints(o *harness.Operator, want string) {
 // The blocks of the page are marked for the reader only to keep Maven out of TestPages_CommandsWork.
 func TestJava_QuickStart(t *testing.T) {
 	if os.Getenv("HOLDFAST_TEST_JAVA_INSTALL") == "" {
-		t.Skip("Maven runs six times, which takes minutes: set HOLDFAST_TEST_JAVA_INSTALL=1, as `make test-java-cluster` does")
+		t.Skip("Maven runs six times, which takes minutes: set HOLDFAST_TEST_JAVA_INSTALL=1, as `make test-installations` does")
 	}
 	const page, jar = "docs/quickstart-java.md", "holdfast-0.3.0.jar"
 	kafka, root, kept := harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)[1], harness.ModuleRoot(t), t.TempDir()

@@ -143,7 +143,7 @@ func Patience() time.Duration { return await.Patience() }
 // (HOLDFAST_TEST_KEEP, 0 or 1).
 func KeepLogs() bool { return number("HOLDFAST_TEST_KEEP", 0) != 0 }
 
-// Where the end-to-end tier finds its surroundings; scripts/e2e.sh sets them.
+// Where the end-to-end tier finds its surroundings; scripts/suite sets them.
 const (
 	EnvKafka = "HOLDFAST_TEST_KAFKA"
 	EnvBin   = "HOLDFAST_TEST_BIN"

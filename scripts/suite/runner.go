@@ -1,0 +1,196 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// runner starts the processes of jobs and set-ups, and keeps their logs.
+type runner struct {
+	flags testFlags
+	// memory is nil if earlier passes do not count. With resume, every job that has passed on the same tree counts.
+	memory *memory
+	resume bool
+	logs   string
+	// scratch is a directory for the data of servers.
+	scratch string
+	started atomic.Int32
+
+	mu sync.Mutex
+	// addresses has the variable that each server has set, by the name of its set-up.
+	addresses map[string]string
+	stops     []string
+}
+
+func newRunner(o options, files []string) (*runner, error) {
+	r := &runner{flags: o.testFlags, resume: o.resume, logs: "build/suite", addresses: map[string]string{}}
+	if err := os.MkdirAll(r.logs, 0o755); err != nil {
+		return nil, err
+	}
+	var err error
+	r.logs, err = os.MkdirTemp(r.logs, time.Now().Format("2006-01-02-150405-"))
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains(o.testFlags.others, "-count=1") {
+		r.memory, err = openMemory(files)
+		if err != nil {
+			return nil, err
+		}
+	}
+	r.scratch, err = os.MkdirTemp("", "holdfast-suite-")
+	return r, err
+}
+
+// hasPassed reports whether the job has passed with the same inputs before.
+func (r *runner) hasPassed(j *job) bool {
+	_, err := os.Stat(r.stamp(j))
+	return err == nil
+}
+
+func (r *runner) runJob(ctx context.Context, j *job) result {
+	res := result{title: j.String(), heading: j.heading()}
+	if r.hasPassed(j) {
+		res.remembered = true
+		res.passed = len(j.entries)
+		return res
+	}
+	args := j.args(r.flags)
+	stamp := r.stamp(j)
+	if j.underLoad {
+		stop := keepACoreBusy()
+		defer stop()
+	}
+	if j.group.command != "" {
+		// Checks need no timely turn on a core, and tests with clusters do.
+		r.execute(ctx, &res, process{args: append([]string{"nice"}, args...), env: r.env(j.group), limit: j.limit()}, nil)
+		if len(res.failures) == 0 {
+			res.passed = 1
+			res.seconds = map[string]float64{j.group.name: res.wall.Seconds()}
+		}
+	} else {
+		// Go's own limit comes first, because it prints the goroutines. It does not include compiling.
+		p := process{args: args, env: r.env(j.group), limit: j.limit() + defaultLimit}
+		r.execute(ctx, &res, p, func(events io.Reader, log io.Writer) { res.judge(j, readEvents(events, log)) })
+	}
+	if stamp != "" && len(res.failures) == 0 {
+		_ = os.WriteFile(stamp, nil, 0o644) // without it, the job only runs again
+	}
+	return res
+}
+
+// stamp returns the file that records a pass of the job, or nothing if passes of the job are not remembered.
+func (r *runner) stamp(j *job) string {
+	inputs := j.group.inputs
+	if inputs == nil && r.resume {
+		inputs = []string{"."}
+	}
+	if r.memory == nil || inputs == nil {
+		return ""
+	}
+	return r.memory.stamp(slices.Concat(j.group.env, j.args(r.flags)), inputs)
+}
+
+func (r *runner) env(g *group) []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	env := slices.Clone(g.env)
+	for _, name := range g.needs {
+		env = append(env, setUps[name].env...)
+		if address := r.addresses[name]; address != "" {
+			env = append(env, address)
+		}
+	}
+	top, _ := os.Getwd() // main has read files relative to it
+	for i := range env {
+		env[i] = strings.ReplaceAll(env[i], "$PWD", top)
+	}
+	return env
+}
+
+func (r *runner) runSetUp(ctx context.Context, name string) result {
+	s := setUps[name]
+	res := result{title: "set-up: " + name, heading: "set-up"}
+	if s.address != "" && os.Getenv(s.address) != "" {
+		return res // the caller has a server
+	}
+	r.mu.Lock()
+	if s.stop != "" {
+		r.stops = append(r.stops, s.stop)
+	}
+	r.mu.Unlock()
+	var printed bytes.Buffer
+	p := process{args: []string{"bash", "-euo", "pipefail", "-c", s.command}, env: []string{"SCRATCH=" + r.scratch}, limit: 45 * time.Minute}
+	r.execute(ctx, &res, p, func(stdout io.Reader, log io.Writer) {
+		_, _ = io.Copy(io.MultiWriter(&printed, log), stdout) // a server without an address fails its tests
+	})
+	if s.address != "" {
+		r.mu.Lock()
+		r.addresses[name] = s.address + "=" + strings.TrimSpace(printed.String())
+		r.mu.Unlock()
+	}
+	return res
+}
+
+// close ends the servers that set-ups have started, and removes their data.
+func (r *runner) close() {
+	defer os.RemoveAll(r.scratch) //nolint:errcheck // what is left is in the temporary directory
+	for _, command := range r.stops {
+		p := process{args: []string{"bash", "-c", command}, env: []string{"SCRATCH=" + r.scratch}, limit: time.Minute}
+		if _, err := p.run(context.Background()); err != nil {
+			fmt.Fprintf(os.Stderr, "suite: %s: %v\n", command, err)
+		}
+	}
+}
+
+// execute runs the process with a log of its own. If read is given, it gets the standard output.
+// A process that fails is a failure of the result, unless read has found a more specific one.
+func (r *runner) execute(ctx context.Context, res *result, p process, read func(stdout io.Reader, log io.Writer)) {
+	res.log = filepath.Join(r.logs, fmt.Sprintf("%03d-%s.log", r.started.Add(1), strings.ReplaceAll(res.heading, " ", "-")))
+	file, err := os.Create(res.log)
+	if err != nil {
+		res.failures = append(res.failures, failure{name: res.title + ": " + err.Error()})
+		return
+	}
+	defer file.Close()
+	fmt.Fprintln(file, "$", strings.Join(slices.Concat(p.env, p.args), " "))
+	var log io.Writer = file
+	if r.flags.verbose {
+		log = io.MultiWriter(file, os.Stdout)
+	}
+	p.stdout = log
+	p.stderr = log
+	from, to := io.Pipe()
+	var reading sync.WaitGroup
+	if read != nil {
+		p.stdout = to
+		reading.Go(func() { read(from, log) })
+	}
+	start := time.Now()
+	res.cpu, err = p.run(ctx)
+	res.wall = time.Since(start)
+	_ = to.Close() // closing a pipe never fails
+	reading.Wait()
+	if err != nil && len(res.failures) == 0 {
+		text, _ := os.ReadFile(res.log) // the failure stands without it
+		res.failures = append(res.failures, failure{res.title + ": " + err.Error(), slices.Collect(strings.Lines(string(text)))})
+	}
+}
+
+func keepACoreBusy() (stop func()) {
+	var stopped atomic.Bool
+	go func() {
+		for !stopped.Load() { //nolint:staticcheck // spinning is the purpose
+		}
+	}()
+	return func() { stopped.Store(true) }
+}

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// task is a job or a set-up, as the schedule sees it.
+type task struct {
+	title string
+	// setUp is the name by which other tasks need this one.
+	setUp   string
+	needs   []string
+	lock    string
+	seconds float64
+	run     func(context.Context) result
+}
+
+// tasksOf returns the set-ups that the jobs need, and then the jobs.
+func tasksOf(jobs []*job, r *runner) []*task {
+	var preparing, testing []*task
+	var add func(name string)
+	add = func(name string) {
+		if slices.ContainsFunc(preparing, func(t *task) bool { return t.setUp == name }) {
+			return
+		}
+		s := setUps[name]
+		for _, earlier := range s.needs {
+			add(earlier)
+		}
+		run := func(ctx context.Context) result { return r.runSetUp(ctx, name) }
+		preparing = append(preparing, &task{title: "set-up: " + name, setUp: name, needs: s.needs, seconds: 10, run: run})
+	}
+	for _, j := range jobs {
+		needs := j.group.needs
+		if j.group.command == "" && r.flags.tests == nil {
+			needs = append([]string{"compile"}, needs...)
+		}
+		if r.hasPassed(j) {
+			needs = nil
+		}
+		for _, name := range needs {
+			add(name)
+		}
+		run := func(ctx context.Context) result { return r.runJob(ctx, j) }
+		t := &task{title: j.String(), needs: needs, lock: j.group.lock, seconds: j.seconds(), run: run}
+		if j.underLoad && t.lock == "" {
+			t.lock = "the busy core"
+		}
+		testing = append(testing, t)
+	}
+	return append(preparing, testing...)
+}
+
+// schedule runs the tasks, so many at a time, each as early in the list as its needs and its lock allow.
+// A failure stops only the tasks that need the failed set-up.
+func schedule(ctx context.Context, tasks []*task, lanes int, p *progress) {
+	type ending struct {
+		task   *task
+		result result
+	}
+	waiting := slices.Clone(tasks)
+	var running []*task
+	done := map[string]bool{}
+	endings := make(chan ending)
+	isReady := func(t *task) bool {
+		locked := t.lock != "" && slices.ContainsFunc(running, func(other *task) bool { return other.lock == t.lock })
+		return !locked && !slices.ContainsFunc(t.needs, func(name string) bool { return !done[name] })
+	}
+	for {
+		if i := slices.IndexFunc(waiting, isReady); i >= 0 && len(running) < lanes && ctx.Err() == nil {
+			t := waiting[i]
+			waiting = slices.Delete(waiting, i, i+1)
+			running = append(running, t)
+			go func() { endings <- ending{t, t.run(ctx)} }()
+			continue
+		}
+		if len(running) == 0 {
+			p.notRun = len(waiting)
+			return
+		}
+		select {
+		case e := <-endings:
+			running = slices.DeleteFunc(running, func(t *task) bool { return t == e.task })
+			done[e.task.setUp] = len(e.result.failures) == 0
+			p.ended(e.task, e.result)
+		case <-time.After(20 * time.Second):
+			p.waitingFor(running)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package main
+
+// setUp is something that jobs need first: a build, an installation, or a server that all jobs share.
+type setUp struct {
+	// command is a line for bash. $SCRATCH is a directory that is removed after the run.
+	command string
+	needs   []string
+	// env is for the jobs that need the set-up. $PWD is the top of the repository.
+	env []string
+	// address is the variable that gets what the command prints. If the caller has set it, the command does not run.
+	address string
+	stop    string
+	// sources are the directories whose code runs in the jobs that need the set-up, besides what their tests import.
+	sources []string
+}
+
+var setUps = map[string]setUp{
+	"compile": {command: "make compile"},
+	"programs": {
+		command: "make build-programs", needs: []string{"compile"},
+		env: []string{"HOLDFAST_TEST_BIN=$PWD/bin"}, sources: []string{"cmd/holdfast", "cmd/holdfastd"},
+	},
+	"python":     {command: "make venv-python", sources: []string{"clients/python"}},
+	"java":       {command: "make -C clients/java build", sources: []string{"clients/java"}},
+	"typescript": {command: "make -C clients/typescript build", sources: []string{"clients/typescript"}},
+	"recipes":    {command: "make -C examples", needs: []string{"python", "java", "typescript"}, sources: []string{"examples"}},
+	"formats":    {command: "make venv-formats"},
+	"postgres":   {command: "make postgres"},
+	"buf":        {command: "make build/tools/buf"},
+	"linter":     {command: "make build/tools/golangci-lint"},
+	"browser":    {command: "integration/e2e/console/install.sh"},
+	"debezium":   {command: "integration/debezium/debezium.sh"},
+	"apicurio":   {command: "integration/apicurio/apicurio.sh", env: []string{"HOLDFAST_TEST_APICURIO=1"}},
+
+	"next release":  {command: "make build-next", needs: []string{"compile"}},
+	"first release": {command: "make build-released", needs: []string{"compile"}},
+	"last release": {
+		command: "make build-last-release", needs: []string{"compile"},
+		env: []string{"HOLDFAST_TEST_RELEASE=$PWD/build/last-release"},
+	},
+
+	"kafka": {
+		command: "integration/kafka/kafka.sh up --port free --dir $SCRATCH/kafka --small", address: "HOLDFAST_TEST_KAFKA",
+		stop: "integration/kafka/kafka.sh down --dir $SCRATCH/kafka --hard 2>/dev/null",
+	},
+	"s3": {
+		command: "integration/s3/s3.sh up --dir $SCRATCH/s3", address: "HOLDFAST_TEST_S3",
+		env:  []string{"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=secretsecret"},
+		stop: "integration/s3/s3.sh down --dir $SCRATCH/s3 --hard 2>/dev/null",
+	},
+	"hdfs": {
+		command: "integration/hdfs/hdfs.sh up --dir $SCRATCH/hdfs", address: "HOLDFAST_TEST_HDFS",
+		stop: "integration/hdfs/hdfs.sh down --dir $SCRATCH/hdfs --hard 2>/dev/null",
+	},
+}
