@@ -44,8 +44,11 @@ func open(t *testing.T, store string, env ...string) *cluster {
 	if out, err := exec.Command("tar", "-xf", store, "-C", root).CombinedOutput(); err != nil {
 		t.Fatalf("unpack %s: %v\n%s", store, err, out)
 	}
-	return start(t, filepath.Dir(check.Program(t, "holdfast")), root, append(env, fixedAddresses)...)
+	return start(t, filepath.Dir(check.Program(t, "holdfast")), root, append(env, fixedAddresses, "HOLDFAST_DEBUG_NO_FSYNC=true")...)
 }
+
+// patient keeps a busy machine from ending the attempts of jobs.
+const patient = "HOLDFAST_SESSION_TIMEOUT=15 s"
 
 // fixedAddresses is the variable that names the nodes of a store.
 var fixedAddresses = "HOLDFAST_ADDRESS=" + strings.Join(hosts, ":7070,") + ":7070"
@@ -58,7 +61,7 @@ func claim(t *testing.T) {
 		hosts[0] + ":7070", hosts[0] + ":7080", hosts[1] + ":7070", hosts[1] + ":7080", hosts[2] + ":7070", hosts[2] + ":7080", broker,
 	} {
 		// A node that the last test has killed may still be closing its sockets.
-		await.Until(t, 10*time.Second, "the address "+address+", at which the stores were written, to be free", func() bool {
+		await.Until(t, await.Patience(), "the address "+address+", at which the stores were written, to be free", func() bool {
 			l, err := net.Listen("tcp", address)
 			return err == nil && l.Close() == nil
 		})
@@ -77,8 +80,8 @@ func start(t *testing.T, bin, home string, env ...string) *cluster {
 	t.Helper()
 	c := &cluster{fields: map[string]bool{}, holdfast: bin + "/holdfast", dir: home + "/cluster", env: append(os.Environ(),
 		"HOME="+home, "XDG_CONFIG_HOME="+home, "HOLDFASTD="+bin+"/holdfastd",
-		// For the nodes, which inherit them. The programs that ran the jobs are gone, which is found out sooner.
-		"HOLDFAST_STORAGE_ALLOWED_ROOTS=file://"+home+"/files", "HOLDFAST_SESSION_TIMEOUT=2 s", "HOLDFAST_HEARTBEAT_INTERVAL=500 ms",
+		// For the nodes, which inherit them.
+		"HOLDFAST_STORAGE_ALLOWED_ROOTS=file://"+home+"/files", patient, "HOLDFAST_HEARTBEAT_INTERVAL=500 ms",
 	)}
 	c.env = append(c.env, env...)
 	t.Cleanup(func() {
@@ -121,7 +124,7 @@ func lock(t *testing.T) {
 // poll waits for a condition that takes a process to check. It pauses between two checks, which would otherwise occupy a core.
 func poll(t *testing.T, what string, ok func() bool, instead ...func() string) {
 	t.Helper()
-	await.Until(t, 2*time.Minute, what, func() bool {
+	await.Until(t, 2*await.Patience(), what, func() bool {
 		if ok() {
 			return true
 		}

@@ -17,7 +17,7 @@ import (
 const orderFiles, ordersInAFile, customers = 3, 10_000, 5
 
 var withConnectors = []string{
-	"HOLDFAST_CONNECTOR_ALLOWED_ROOTS=file://" + root + "/data", "HOLDFAST_SECRET_PG=" + postgrestest.Password, patient,
+	"HOLDFAST_CONNECTOR_ALLOWED_ROOTS=file://" + root + "/data", "HOLDFAST_SECRET_PG=" + postgrestest.Password,
 }
 
 // TestConnectors continues the job that each release left in the middle of a file, with output that was published and output that waited,

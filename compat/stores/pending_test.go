@@ -25,12 +25,9 @@ var (
 		"- {name: deploy, token: deploy-token-of-the-tests}",
 		"- {name: viewer, groups: [shop], token: viewer-token-of-the-tests}",
 	}
-	withTokens = []string{"HOLDFAST_ACCESS_TOKENS_FILE=" + root + "/files/tokens.yaml", "HOLDFAST_TOKEN=admin-token-of-the-tests", patient}
+	withTokens = []string{"HOLDFAST_ACCESS_TOKENS_FILE=" + root + "/files/tokens.yaml", "HOLDFAST_TOKEN=admin-token-of-the-tests"}
 	asDeploy   = "HOLDFAST_TOKEN=deploy-token-of-the-tests"
 )
-
-// patient keeps a busy machine from ending the attempts of these jobs, which have many subtasks.
-const patient = "HOLDFAST_SESSION_TIMEOUT=6 s"
 
 // TestPending opens the cluster that each release left behind when it was killed. Its jobs have open windows of every kind,
 // joins, timers, and records in flight. Each must give the results that were pending: when a program of this build takes
@@ -144,7 +141,7 @@ func TestPending_Write(t *testing.T) {
 	}
 	layOut(t)
 	check.Write(t, root+"/files/tokens.yaml", tokens)
-	c := start(t, release+"/bin", root, append(withTokens, fixedAddresses, "HOLDFAST_SESSION_TIMEOUT=15 s",
+	c := start(t, release+"/bin", root, append(withTokens, fixedAddresses,
 		"HOLDFAST_RAFT_SNAPSHOT_THRESHOLD=150", "HOLDFAST_RAFT_SNAPSHOT_INTERVAL=1 s", "HOLDFAST_RAFT_TRAILING_LOGS=50")...)
 	c.run(t, "rules", "grant", "--user", "admin", "--role", "administer")
 	c.run(t, "rules", "grant", "--user", "deploy", "--role", "run-jobs,operate")

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
+	"github.com/holdfast-io/holdfast/internal/await"
 )
 
 // topics is the Kafka that the programs read. Its records come in three parts: "before" and "after" of input.txt, and
@@ -184,8 +185,8 @@ func (p *process) finish(t *testing.T) []string {
 	t.Helper()
 	select {
 	case <-p.ended:
-	case <-time.After(2 * time.Minute):
-		t.Fatal("the job did not finish within two minutes")
+	case <-time.After(2 * await.Patience()):
+		t.Fatalf("the job did not finish within %s", 2*await.Patience())
 	}
 	if p.err != nil {
 		t.Fatalf("the program ended with %v", p.err)

@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -146,7 +146,7 @@ func (c *cluster) output(t *testing.T, list string) {
 	defer client.Close()
 	// All output is published, so a record that is written now comes after it.
 	const end = "the end"
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), await.Patience())
 	defer cancel()
 	require.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "results", Value: []byte(end)}).FirstErr())
 	var lines []string

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
@@ -28,15 +29,18 @@ func TestStores(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			c := open(t, store)
 			t.Run("Jobs", func(t *testing.T) { c.jobs(t, release+"/jobs.txt") })
-			t.Run("States", func(t *testing.T) { c.states(t, release+"/states.txt") })
 			t.Run("Queries", c.queries)
-			t.Run("Programs", func(t *testing.T) {
-				t.Run("Output", func(t *testing.T) { t.Parallel(); c.output(t, release+"/output.txt") })
-				for _, backend := range backends {
-					t.Run("Running "+backend, func(t *testing.T) { t.Parallel(); c.running(t, release, backend) })
-					t.Run("Restored "+backend, func(t *testing.T) { t.Parallel(); c.restored(t, release, backend) })
-				}
-			})
+			// The running jobs mostly wait for their input, so the other parts run meanwhile, whatever -parallel says.
+			var parts sync.WaitGroup
+			begin := func(name string, part func(*testing.T)) { parts.Go(func() { t.Run(name, part) }) }
+			for _, backend := range backends {
+				begin("Running "+backend, func(t *testing.T) { c.running(t, release, backend) })
+				begin("Restored "+backend, func(t *testing.T) { c.restored(t, release, backend) })
+			}
+			begin("Output", func(t *testing.T) { c.output(t, release+"/output.txt") })
+			begin("States", func(t *testing.T) { c.states(t, release+"/states.txt") })
+			parts.Wait()
+			// The cluster of the backup has the same output to publish, so it starts only when Kafka is gone again.
 			t.Run("Backup", func(t *testing.T) { c.backup(t, release+"/backup.txt") })
 			t.Run("JSON", func(t *testing.T) {
 				c.versions(t)

@@ -23,7 +23,7 @@ func TestPending_RollingUpgrade(t *testing.T) {
 		commands = append(commands, l.program(t, release, "pending"))
 	}
 	require.NoError(t, os.Mkdir(home+"/files", 0o700))
-	c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=", "HOLDFAST_SESSION_TIMEOUT=15 s")
+	c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=")
 	k := startTopics(t, "127.0.0.1:0")
 	k.write(t, "before")
 	var processes []*process
