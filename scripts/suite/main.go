@@ -12,7 +12,6 @@ import (
 	"maps"
 	"os"
 	"os/signal"
-	"runtime"
 	"slices"
 	"syscall"
 )
@@ -49,7 +48,7 @@ func parseOptions(args []string) (options, error) {
 	flags.BoolVar(&o.list, "list", false, "print what would run, and run nothing")
 	flags.BoolVar(&o.record, "record", false, "write the measured times to "+durationsFile)
 	flags.BoolVar(&o.resume, "resume", false, "leave out the jobs that have passed on the same files")
-	flags.IntVar(&o.lanes, "lanes", min(runtime.NumCPU()+2, 8), "how many jobs run at a time; most of them wait more than they compute")
+	flags.IntVar(&o.lanes, "lanes", 0, "how many jobs run at a time; by default one for each core, and more while cores are idle")
 	flags.IntVar(&o.part, "part", 0, "run this part of the rotation, from 1 to 8; verify chooses one by the commit")
 	flags.StringVar(&o.base, "base", "", "the commit since which changes count for verify")
 	flags.StringVar(&o.lastRelease, "last-release", "HEAD", "the commit of the last release")
@@ -60,8 +59,8 @@ func parseOptions(args []string) (options, error) {
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	if o.part < 0 || o.part > parts || o.lanes < 1 {
-		return o, fmt.Errorf("-part must be from 1 to %d, and -lanes at least 1", parts)
+	if o.part < 0 || o.part > parts || o.lanes < 0 {
+		return o, fmt.Errorf("-part must be from 1 to %d, and -lanes must not be negative", parts)
 	}
 	o.names = flags.Args()
 	var err error
@@ -95,9 +94,9 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	tasks := tasksOf(jobs, r)
-	fmt.Printf("%d set-ups and %d jobs, %d at a time. Their output is in %s.\n", len(tasks)-len(jobs), len(jobs), o.lanes, r.logs)
+	fmt.Printf("%d set-ups and %d jobs. Their output is in %s.\n", len(tasks)-len(jobs), len(jobs), r.logs)
 	p := newProgress(os.Stdout, tasks)
-	schedule(ctx, tasks, o.lanes, p)
+	schedule(ctx, tasks, newLanes(o.lanes), p)
 	r.close()
 	if o.record {
 		measured := map[string]float64{}

@@ -11,8 +11,8 @@ import (
 
 // progress prints a line for each task that ends, and the summary.
 type progress struct {
-	out   io.Writer
-	start time.Time
+	out            io.Writer
+	start, printed time.Time
 	// total and done are in recorded seconds.
 	total, done float64
 	results     []result
@@ -20,7 +20,7 @@ type progress struct {
 }
 
 func newProgress(out io.Writer, tasks []*task) *progress {
-	p := &progress{out: out, start: time.Now()}
+	p := &progress{out: out, start: time.Now(), printed: time.Now()}
 	for _, t := range tasks {
 		p.total += t.seconds
 	}
@@ -28,10 +28,15 @@ func newProgress(out io.Writer, tasks []*task) *progress {
 }
 
 func (p *progress) printf(format string, args ...any) {
+	p.printed = time.Now()
 	fmt.Fprintf(p.out, "%3.0f%% %6s  %s\n", 100*p.done/p.total, clock(time.Since(p.start)), fmt.Sprintf(format, args...))
 }
 
+// waitingFor names the running tasks if nothing has been printed for a while.
 func (p *progress) waitingFor(running []*task) {
+	if time.Since(p.printed) < 20*time.Second {
+		return
+	}
 	var titles []string
 	for _, t := range running {
 		titles = append(titles, t.title)

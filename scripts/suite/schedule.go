@@ -53,9 +53,9 @@ func tasksOf(jobs []*job, r *runner) []*task {
 	return append(preparing, testing...)
 }
 
-// schedule runs the tasks, so many at a time, each as early in the list as its needs and its lock allow.
+// schedule runs the tasks, each as early in the list as its needs, its lock and the lanes allow.
 // A failure stops only the tasks that need the failed set-up.
-func schedule(ctx context.Context, tasks []*task, lanes int, p *progress) {
+func schedule(ctx context.Context, tasks []*task, l *lanes, p *progress) {
 	type ending struct {
 		task   *task
 		result result
@@ -68,8 +68,14 @@ func schedule(ctx context.Context, tasks []*task, lanes int, p *progress) {
 		locked := t.lock != "" && slices.ContainsFunc(running, func(other *task) bool { return other.lock == t.lock })
 		return !locked && !slices.ContainsFunc(t.needs, func(name string) bool { return !done[name] })
 	}
+	looks := time.NewTicker(lookEvery)
+	defer looks.Stop()
+	l.hasIdleCore()
+	oneMore := false
 	for {
-		if i := slices.IndexFunc(waiting, isReady); i >= 0 && len(running) < lanes && ctx.Err() == nil {
+		hasRoom := len(running) < l.least || (oneMore && len(running) < l.most)
+		oneMore = false
+		if i := slices.IndexFunc(waiting, isReady); i >= 0 && hasRoom && ctx.Err() == nil {
 			t := waiting[i]
 			waiting = slices.Delete(waiting, i, i+1)
 			running = append(running, t)
@@ -85,7 +91,8 @@ func schedule(ctx context.Context, tasks []*task, lanes int, p *progress) {
 			running = slices.DeleteFunc(running, func(t *task) bool { return t == e.task })
 			done[e.task.setUp] = len(e.result.failures) == 0
 			p.ended(e.task, e.result)
-		case <-time.After(20 * time.Second):
+		case <-looks.C:
+			oneMore = l.hasIdleCore()
 			p.waitingFor(running)
 		}
 	}

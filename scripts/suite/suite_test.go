@@ -203,7 +203,7 @@ func TestSchedule_KeepsToNeedsLocksAndLanes(t *testing.T) {
 		}
 		var out strings.Builder
 		p := newProgress(&out, tasks)
-		schedule(t.Context(), tasks, 2, p)
+		schedule(t.Context(), tasks, newLanes(2), p)
 		if got, want := fmt.Sprint(started), "map[bad:0 free:1 good:0 locks first:1 locks second:2]"; got != want {
 			t.Errorf("the tasks started at %s, want %s", got, want)
 		}
