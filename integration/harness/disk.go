@@ -72,7 +72,7 @@ func (d *Disk) tryMount(commands ...[]string) error {
 	}
 	d.t.Cleanup(func() {
 		_ = exec.Command("fsfreeze", "-u", d.mount).Run() // it is not stopped
-		if err := poll(10*time.Second, func() error { return d.run("umount", d.mount) }); err != nil {
+		if err := Soon(10*time.Second, func() error { return d.run("umount", d.mount) }); err != nil {
 			d.t.Errorf("%v", err)
 		}
 	})

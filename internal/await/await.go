@@ -8,8 +8,11 @@ import (
 	"time"
 )
 
-// `every` is the pause between two polls.
-const every = 2 * time.Millisecond
+// Pause returns the pause before the next poll. It grows with the time waited so far, because a poll may start a process or query a node,
+// and so take the processor from the work that the test is waiting for.
+func Pause(waited time.Duration) time.Duration {
+	return min(2*time.Millisecond+waited/20, 50*time.Millisecond)
+}
 
 // Patience returns how long a test waits for something that must happen: a minute, or the duration in HOLDFAST_TEST_PATIENCE. It
 // only ends tests that hang, so no correct run should come near it.
@@ -24,10 +27,8 @@ func Patience() time.Duration {
 // logs the result of each `instead` function, which describes the actual state.
 func Until(t testing.TB, patience time.Duration, what string, ok func() bool, instead ...func() string) {
 	t.Helper()
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().Before(deadline) {
+	for begin := time.Now(); !ok(); time.Sleep(Pause(time.Since(begin))) {
+		if time.Since(begin) < patience {
 			continue
 		}
 		for _, f := range instead {
