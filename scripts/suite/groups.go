@@ -74,6 +74,7 @@ var rotationGroups = []group{
 	{name: "integration", tier: rotation, packages: list("integration", "integration/sources", "integration/sinks"), needs: list("postgres", "formats", "python")},
 	{name: "e2e", tier: rotation, part: 1, packages: list("integration/e2e/..."), tests: "RollingUpgrade|Downgrade|OldNodeJoins", needs: slices.Concat(cluster, list("next release"))},
 	{name: "e2e", tier: rotation, part: 2, packages: list("integration/e2e/storage", "integration/e2e/backends"), tests: "Storage_|_Matrix|S3|HDFS", needs: storages},
+	{name: "e2e", tier: rotation, part: 7, packages: list("integration/e2e", "integration/e2e/chaos"), tests: "CrashPoints|Expect_|_Zombies", needs: list("programs", "kafka")},
 	{name: "e2e", tier: rotation, part: 3, packages: list("integration/e2e/console"), needs: slices.Concat(cluster, list("browser"))},
 	{name: "e2e", tier: rotation, packages: list("integration/e2e"), tests: "^TestProcess_Kills$", variant: true, needs: list("programs")},
 	{name: "examples", tier: rotation, packages: list("integration/e2e/cookbook"), needs: slices.Concat(cluster, list("recipes"))},
