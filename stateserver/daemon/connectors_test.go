@@ -28,6 +28,7 @@ func TestConnectors_PageIsTheTable(t *testing.T) {
 	table, err := newConnectors(nil, nil)
 	require.NoError(t, err)
 	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code. [Kafka](reference/kafka.md#properties) has its own list.\n" +
+		"These are the defaults of a new job. A source or sink keeps [the defaults of the release](upgrades.md#defaults) that its property `defaults` names.\n" +
 		sections("source", table.Sources) + sections("sink", table.Sinks) + "\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{}) +
 		"\n## Formats\n" + formatSections()
 	if *update {
@@ -56,7 +57,7 @@ func formatSections() (text string) {
 		{"Sources of text files", textfile.ReadSettings{}}, {"Sinks of text files", textfile.WriteSettings{}},
 		{"CSV and JSON sources", textfile.DateSettings{}},
 		{"CSV sources and sinks", csv.Format{}}, {"CSV sources", csv.ReadSettings{}}, {"CSV sinks", csv.WriteSettings{}},
-		{"Parquet sinks", parquet.WriteSettings{}}, {"Kafka sources and sinks", messageformat.Settings{}},
+		{"Parquet sources", parquet.ReadSettings{}}, {"Parquet sinks", parquet.WriteSettings{}}, {"Kafka sources and sinks", messageformat.Settings{}},
 		{"Kafka sources", messageformat.Source{}}, {"Kafka sinks", messageformat.Sink{}}, {"Reaching a registry", registry.Settings{}},
 	} {
 		text += "\n### " + section.title + "\n\n"

@@ -29,11 +29,14 @@ type Format struct {
 type ReadSettings struct {
 	textfile.ReadSettings
 	textfile.DateSettings
-	SkipLines int       `key:"csv.skip-lines" default:"-1" min:"-1" doc:"The number of lines above the header. With -1 the header is searched for."`
-	Comments  bool      `key:"csv.allow-comments" default:"false" doc:"Whether lines that start with # are skipped."`
-	NoQuotes  string    `key:"csv.disable-quote-character" choices:"true,false" doc:"Whether quotes are ordinary characters. By default they are if a file with tabs or bars shows that."`
-	Escape    Character `key:"csv.escape-character" doc:"Inside quotes, makes the quote or escape character after it ordinary. Spark writes a backslash."`
-	Trim      string    `key:"csv.trim-spaces" choices:"true,false" doc:"Whether spaces around unquoted text are dropped. By default they are if the header has such spaces."`
+	SkipLines      int       `key:"csv.skip-lines" default:"-1" min:"-1" doc:"The number of lines above the header. With -1 the header is searched for."`
+	Comments       bool      `key:"csv.allow-comments" default:"false" doc:"Whether lines that start with # are skipped."`
+	NoQuotes       string    `key:"csv.disable-quote-character" choices:"true,false" doc:"Whether quotes are ordinary characters. By default they are if a file with tabs or bars shows that."`
+	Escape         Character `key:"csv.escape-character" doc:"Inside quotes, makes the quote or escape character after it ordinary. Spark writes a backslash."`
+	Trim           string    `key:"csv.trim-spaces" choices:"true,false" doc:"Whether spaces around unquoted text are dropped. By default they are if the header has such spaces."`
+	EmptyRows      string    `key:"csv.empty-rows" default:"nulls" choices:"nulls,skip" doc:"Whether a line of only delimiters is a row of nulls, or is skipped. The padding of spreadsheets is always skipped."`
+	AboveHeader    string    `key:"csv.rows-above-header" default:"fail" choices:"fail,skip" doc:"What happens if the header is searched for, and a line above it could be a row."`
+	SeparatorScope string    `key:"csv.decimal-separator-scope" default:"column" choices:"column,file" doc:"Whether the decimal separator is found for each column, or once for each file."`
 }
 
 // WriteSettings are the properties that only sinks have.

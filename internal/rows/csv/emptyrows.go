@@ -35,7 +35,8 @@ func (r *reader) learnEmptyRows(head []byte, eventTime string) {
 // If takeEmpty has to read ahead first, it leaves the record to be split again.
 func (r *reader) takeEmpty(n int) (isRow bool, err error) {
 	e := &r.empty
-	if len(r.fields) < min(r.width, 2) || len(r.fields) == 0 { // a comment, or an empty line among several columns
+	noRow := len(r.fields) < min(r.width, 2) || len(r.fields) == 0 // a comment, or an empty line among several columns
+	if noRow || r.format.Read.EmptyRows == "skip" {
 		r.Take(n, r.lines)
 		return false, nil
 	}

@@ -83,6 +83,13 @@ func (e evidence) style(delimiter byte, commasNearby bool) numberStyle {
 	return numberStyle{'.', assumed}
 }
 
+// styleOfFile returns one style for the cells of all numeric columns. A single cell that shows its separator decides.
+func styleOfFile(cells []string, delimiter byte) numberStyle {
+	e := evidenceOf(cells, rows.Double, delimiter)
+	e.either = 0
+	return e.style(delimiter, e.commas > 0)
+}
+
 // tidyNumber replaces typographic characters with plain ones, and rewrites accounting negatives such as (5) and 5- as -5.
 func tidyNumber(s string) string {
 	s = typographic.Replace(strings.Map(func(r rune) rune {

@@ -149,6 +149,9 @@ func (r *reader) findLayout(head []byte, eof bool, delimiters []byte) (layout, e
 // checkTitle fails if a line above the header could be a data row. That is the case if the line has values in most columns, and no
 // value contradicts its column's type.
 func (r *reader) checkTitle(head []byte, above []record) error {
+	if r.format.Read.AboveHeader == "skip" {
+		return nil
+	}
 	for _, line := range above {
 		text := head[line.start:line.end]
 		if _, err := r.split(text, true); err != nil || 2*line.filled() <= r.named {
@@ -204,6 +207,7 @@ func unused(name string, taken map[string]int) string {
 // then read in the same way.
 func (r *reader) learnSpellings(records []record) {
 	found := make([]evidence, len(r.columns))
+	var numbers []string
 	for i := range r.columns {
 		c := &r.columns[i]
 		var cells []string
@@ -214,15 +218,23 @@ func (r *reader) learnSpellings(records []record) {
 		}
 		if kind := c.Type.Kind; kind.Numeric() {
 			found[i] = evidenceOf(cells, kind, r.delimiter)
+			if r.format.Read.SeparatorScope == "file" {
+				numbers = append(numbers, cells...)
+			}
 		} else if kind.Temporal() {
 			c.dateOrder = textfile.DateOrderOf(cells)
 		}
 	}
 	commas := slices.ContainsFunc(found, func(e evidence) bool { return e.commas > 0 })
+	ofFile := styleOfFile(numbers, r.delimiter)
 	for i := range r.columns {
 		c := &r.columns[i]
-		c.numbers = (numberStyle{byte(r.format.DecimalSeparator), declared})
-		if c.numbers.separator == 0 {
+		switch {
+		case r.format.DecimalSeparator != 0:
+			c.numbers = numberStyle{byte(r.format.DecimalSeparator), declared}
+		case r.format.Read.SeparatorScope == "file":
+			c.numbers = ofFile
+		default:
 			c.numbers = found[i].style(r.delimiter, commas)
 		}
 	}

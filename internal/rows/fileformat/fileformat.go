@@ -35,13 +35,19 @@ func partsOf(name string) parts {
 		return parts{f, side{&f.Read, f.Validate}, side{&f.Write, f.Validate}}
 	case "parquet":
 		f := &parquet.Format{}
-		return parts{f, side{&struct{}{}, nil}, side{&f.Write, f.ValidateSink}}
+		return parts{f, side{&f.Read, nil}, side{&f.Write, f.ValidateSink}}
 	case "text":
 		f := &lines.Text{}
 		return parts{f, side{&f.Read, nil}, side{&f.Write, nil}}
 	}
 	f := &lines.JSON{}
 	return parts{f, side{&f.Read, nil}, side{&f.Write, nil}}
+}
+
+// Settings returns the tagged structs that describe the properties of a format, for sources and for sinks.
+func Settings(format string) (source, sink []any) {
+	p := partsOf(format)
+	return []any{p.format, p.source.settings}, []any{p.format, p.sink.settings}
 }
 
 // ForSource returns the format for reading. It also fills the connector's own settings, and refuses unknown properties.

@@ -65,6 +65,7 @@ pq.write_table(pa.table(columns), sys.argv[1])`, path)
 	rowstest.Equal(t, "all columns", read(source(t, "parquet"), data, 9), []string{want})
 	rowstest.Equal(t, "for a type", read(typed(t, "parquet", "ms BIGINT"), data, 9), []string{strings.Replace(want, `"ms":"PT1M30S"`, `"ms":90000`, 1)})
 	expect(t, []string{"parquet&columns=s STRING, ms BIGINT", string(data), `{"s":"PT1M30S","ms":90000}`}, 9)
+	expect(t, []string{"parquet&parquet.durations=number", string(data), `"s":90,"ms":90000,`}, 9)
 }
 
 func TestParquet_IntervalsOfDuckDB(t *testing.T) {

@@ -140,6 +140,19 @@ func TestCSV_OneStrayCellDoesNotDecideItsColumn(t *testing.T) {
 	expect(t, append([]string{numbers, "a\n\"12,5\"\n" + strings.Repeat("1.759\n", 21), `"12.5"`}, slices.Repeat([]string{"set decimal-separator"}, 21)...), 99)
 }
 
+func TestCSV_PropertiesOfTheFormerDefaults(t *testing.T) {
+	const two = "csv&columns=a DECIMAL, b DECIMAL"
+	for _, c := range [][]string{
+		{pair, "a,b\n,\n1,é", nulls, oneX},
+		{pair + "&csv.empty-rows=skip", "a,b\n,\n1,é", oneX},
+		{pair + "&csv.rows-above-header=skip", "1,é\na,b\n1,é", oneX},
+		{two, "a;b\n1,5;1,234", "set decimal-separator"},
+		{two + "&csv.decimal-separator-scope=file", "a;b\n1,5;1,234", `{"a":"1.5","b":"1.234"}`},
+	} {
+		expect(t, c, 99)
+	}
+}
+
 func TestCSV_StrayQuoteAfterTheHead(t *testing.T) {
 	long := strings.Repeat("x", 300<<10)
 	expect(t, []string{pair, "a\tb\n1\t" + long + "\n2\t\"y\n1\té\n3\t\"z\" 2\n1\té", `xx"}`, `"\"y"`, oneX, `"\"z\" 2"`, oneX}, 2)

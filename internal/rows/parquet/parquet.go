@@ -20,7 +20,13 @@ const (
 // Format is the Parquet format with its properties.
 type Format struct {
 	rows.FileSettings
+	Read  ReadSettings
 	Write WriteSettings
+}
+
+// ReadSettings are the properties that only sources have.
+type ReadSettings struct {
+	Durations string `key:"parquet.durations" default:"text" choices:"text,number" doc:"Whether a duration of Arrow, pandas or Polars is text in ISO 8601, or the number of its units. A column that is declared as a number always gets the number."`
 }
 
 // WriteSettings are the properties that only sinks have.

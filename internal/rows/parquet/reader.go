@@ -38,7 +38,7 @@ func (f *Format) NewReader(file rows.File, position []byte) (_ rows.Reader, err 
 		return nil, err
 	}
 	if file.Size > 0 {
-		members, err := r.project(r.readFooter(), f.FileSettings)
+		members, err := r.project(r.readFooter(f.Read), f.FileSettings)
 		if err != nil {
 			return nil, rows.Mismatched("%s: %v", file.Name, err)
 		}
@@ -102,7 +102,7 @@ func must(err error) {
 	}
 }
 
-func (r *reader) readFooter() (root *node) {
+func (r *reader) readFooter(s ReadSettings) (root *node) {
 	tail := make([]byte, 8)
 	if r.file.Size >= 12 {
 		r.readAt(tail, r.file.Size-8)
@@ -127,7 +127,9 @@ func (r *reader) readFooter() (root *node) {
 	}
 	p := schemaParser{elements: metadata.Schema}
 	root, r.groups = p.parse(nil, 0), metadata.RowGroups
-	root.markDurations(metadata.durationUnits(p.leaves))
+	if s.Durations != "number" {
+		root.markDurations(metadata.durationUnits(p.leaves))
+	}
 	for _, g := range r.groups {
 		r.total += g.NumRows
 		if g.NumRows < 0 || r.total < 0 || len(g.Columns) != p.leaves {

@@ -45,8 +45,8 @@ func newDecoder(t *table, conv *rows.Converter, s Settings) *decoder {
 	d := &decoder{table: t, changelog: s.Changelog, converter: conv, binder: conv.NewBinder(t.names())}
 	d.binder.Alias = t.find
 	for _, c := range t.columns {
-		d.plain = append(d.plain, c.encoder(conv, dialect{s.ParseJSON, false}))
-		d.ofChanges = append(d.ofChanges, c.encoder(conv, dialect{s.ParseJSON, true}))
+		d.plain = append(d.plain, c.encoder(conv, dialect{parseJSON: s.ParseJSON, intervals: s.Intervals}))
+		d.ofChanges = append(d.ofChanges, c.encoder(conv, dialect{parseJSON: s.ParseJSON, intervals: s.Intervals, ofChange: true}))
 	}
 	return d
 }

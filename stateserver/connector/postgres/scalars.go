@@ -128,15 +128,15 @@ func withEra(text string) string {
 
 var durationPart = regexp.MustCompile(`[-+]?[\d.]+`)
 
-// intervalEncoder accepts a number only from a change event, and reads it as microseconds; the server would read the number as
-// seconds. If an ISO 8601 duration has a leading sign, the encoder moves that sign to each part of the duration.
+// intervalEncoder reads a number from a change event as microseconds. The server would read any other number as seconds, so
+// interval-numbers must allow that. If an ISO 8601 duration has a leading sign, the encoder moves that sign to each part of the duration.
 func intervalEncoder(conv *rows.Converter, text encoder, d dialect) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		if d.ofChange && !v.IsText() {
 			n, err := conv.Int(v, 64)
 			return append(strconv.AppendInt(dst, n, 10), " microseconds"...), err
 		}
-		if bare := bytes.Trim(v.Unquoted(), "+-.0123456789eE "); len(bare) == 0 {
+		if bare := bytes.Trim(v.Unquoted(), "+-.0123456789eE "); len(bare) == 0 && d.intervals != "seconds" {
 			return dst, rows.Reject("expected an interval with its unit, such as PT90S or 90 seconds; a bare number has none")
 		}
 		parts, negative := bytes.CutPrefix(v, []byte(`"-P`))

@@ -21,6 +21,7 @@ type Settings struct {
 	Key       []string      `key:"key" doc:"The columns of a unique index. With a key the sink upserts and deletes; without one it appends."`
 	Changelog bool          `key:"changelog" default:"false" doc:"Whether the values are changes, as from Debezium. It needs a key."`
 	ParseJSON string        `key:"parse-json-text" default:"auto" choices:"auto,always,never" doc:"When a string that is valid JSON is the text of the document in a json or jsonb column. With auto, that holds in changes, and for objects and arrays."`
+	Intervals string        `key:"interval-numbers" default:"reject" choices:"reject,seconds" doc:"What a bare number means for a column of the type interval. In a change, a JSON number always means microseconds."`
 	KeepOrder bool          `key:"keep-order" default:"true" doc:"Whether triggers, cascades and sequences see the rows in their order. Otherwise the changes of each key are always combined, which is faster."`
 	Timeout   time.Duration `key:"timeout" default:"5 min" min:"1 s" doc:"How long one statement may take before the commit starts again, with smaller statements."`
 	rows.Settings

@@ -34,7 +34,8 @@ func (c column) canonical() bool {
 
 // dialect says how to read values whose form depends on where they come from.
 type dialect struct {
-	parseJSON string
+	// parseJSON and intervals hold the properties parse-json-text and interval-numbers.
+	parseJSON, intervals string
 	// ofChange is set for rows from change events, whose values are in Debezium's forms.
 	ofChange bool
 }

@@ -58,7 +58,9 @@ func pathColumns(levels []level) (names []string) {
 // partitioner finds the directories of rows.
 type partitioner struct {
 	levels []level
-	conv   rows.Converter
+	// keepsEmpty is set if empty text has a partition of its own.
+	keepsEmpty bool
+	conv       rows.Converter
 	// `present` records, for each level, whether any row has contained that level's column.
 	present []bool
 	// `dir` is the last row's directory, which is empty or ends with a slash. `timed` is set if the row has a time partition.
@@ -71,7 +73,9 @@ type partitioner struct {
 }
 
 func newPartitioner(c config) *partitioner {
-	return &partitioner{levels: c.levels, present: make([]bool, len(c.levels)), conv: rows.Converter{Zone: cmp.Or(c.Zone, time.UTC)}}
+	return &partitioner{
+		levels: c.levels, keepsEmpty: c.EmptyText == "empty", present: make([]bool, len(c.levels)), conv: rows.Converter{Zone: cmp.Or(c.Zone, time.UTC)},
+	}
 }
 
 // `locate` sets p.dir to the directory of the given row.
@@ -104,7 +108,7 @@ func (p *partitioner) appendValue(l level, v rows.Value) (err error) {
 		return err
 	}
 	start, text := len(p.dir), []byte(rows.NullPartition)
-	if !v.IsNull() && string(v) != `""` { // Spark refuses a directory without a value
+	if !v.IsNull() && (p.keepsEmpty || string(v) != `""`) { // Spark refuses a directory without a value
 		if text, err = p.conv.Text(v, 0); err != nil {
 			return err
 		}

@@ -25,6 +25,7 @@ type Settings struct {
 	PartitionBy []string        `key:"partition-by" doc:"Columns that name subdirectories, and at most one of month(COLUMN), date(COLUMN) and hour(COLUMN). Without a column, these take the record's event time."`
 	FileSize    flinkunits.Size `key:"sink.rolling-policy.file-size" default:"128 mb" min:"1 kb" max:"64 gb" doc:"Rows are written once they make about this many bytes of files."`
 	Rollover    time.Duration   `key:"sink.rolling-policy.rollover-interval" default:"5 min" doc:"Rows are written at the latest this long after their checkpoint."`
+	EmptyText   string          `key:"sink.partition.empty-text" default:"null" choices:"null,empty" doc:"Whether empty text goes to the partition of nulls, __HIVE_DEFAULT_PARTITION__, or to a directory named COLUMN=."`
 	rows.Settings
 }
 

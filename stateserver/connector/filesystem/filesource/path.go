@@ -24,6 +24,8 @@ type path struct {
 	depth   int
 	// `parent` and `name` are set if the path may be a single file.
 	parent, name string
+	// hidesUnderscores is set if partitions such as _id=1 are skipped, like other names that begin with an underscore.
+	hidesUnderscores bool
 }
 
 func parsePath(url string, env *connector.Env) (path, error) {
@@ -99,7 +101,8 @@ func (p path) listDir(ctx context.Context, take func(*file) error) error {
 	}
 	defer store.Close()
 	for f, err := range store.List(ctx, "", p.depth) {
-		if f.Name != "" && p.pattern != nil && !p.pattern.MatchString(f.Name) {
+		hidden := p.hidesUnderscores && strings.Contains("/"+f.Name, "/_")
+		if hidden || f.Name != "" && p.pattern != nil && !p.pattern.MatchString(f.Name) {
 			continue
 		}
 		if err == nil {

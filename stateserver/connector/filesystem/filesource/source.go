@@ -18,11 +18,12 @@ import (
 
 // Settings holds the properties of the source, other than those of its format.
 type Settings struct {
-	Watch     time.Duration `key:"source.monitor-interval" min:"10 ms" doc:"How often to look for new files. Without it, the source ends when it has read all files."`
-	Splits    int           `key:"source.splits" default:"16" min:"1" max:"1024" doc:"The number of groups into which files are divided, and so the highest useful parallelism."`
-	Settle    time.Duration `key:"source.settle-time" default:"1 s" doc:"How long a file in a directory must have been unchanged before it is read. Objects in S3 do not wait."`
-	Partition bool          `key:"source.partition-columns" default:"true" doc:"Whether directories named COLUMN=VALUE give columns to the rows of their files."`
-	EventTime string        `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone."`
+	Watch      time.Duration `key:"source.monitor-interval" min:"10 ms" doc:"How often to look for new files. Without it, the source ends when it has read all files."`
+	Splits     int           `key:"source.splits" default:"16" min:"1" max:"1024" doc:"The number of groups into which files are divided, and so the highest useful parallelism."`
+	Settle     time.Duration `key:"source.settle-time" default:"1 s" doc:"How long a file in a directory must have been unchanged before it is read. Objects in S3 do not wait."`
+	Partition  bool          `key:"source.partition-columns" default:"true" doc:"Whether directories named COLUMN=VALUE give columns to the rows of their files."`
+	Underscore bool          `key:"source.underscore-partitions" default:"true" doc:"Whether directories such as _id=1 are read. Other names that begin with an underscore never are."`
+	EventTime  string        `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone."`
 }
 
 const (
@@ -85,6 +86,7 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 		if err != nil {
 			return nil, err
 		}
+		p.hidesUnderscores = !s.Underscore
 		s.paths = append(s.paths, p)
 	}
 	return s, nil
