@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/specv1"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -19,6 +20,9 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	spec, err := m.specOf(c)
 	if err != nil {
 		return refusal(err)
+	}
+	if m.Has(feature.NamedDefaults) && !feature.NamedDefaults.EnabledAt(c.SpecVersion) { // the cluster version rose after the proposal
+		spec = defaults.InJob(spec, defaults.OfCluster(c.SpecVersion))
 	}
 	if made := m.byID[c.JobId]; made != nil && made.Spec.Name == spec.Name && made.SubmissionId == c.SubmissionId {
 		// This is a retry of an entry whose answer was lost. Return the job that the original entry created, whatever has happened

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -121,15 +122,24 @@ func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 // sameProgram reports whether two specifications differ at most in parallelism. Below cluster version 6, a different parallelism
 // also makes a different version.
 func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
-	if !m.Has(feature.LiveRescale) {
+	switch {
+	case !m.Has(feature.LiveRescale):
 		return proto.Equal(a, b)
+	case !m.Has(feature.NamedDefaults):
+		return len(a.Operators) == len(b.Operators) && proto.Equal(shape(a), shape(b))
 	}
 	return SameShape(a, b)
 }
 
-// SameShape reports whether two specifications are equal except for their parallelism and traits.
+// SameShape reports whether two specifications are equal except for their parallelism, traits and editions of defaults.
 func SameShape(a, b *holdfastv1.JobSpec) bool {
-	return len(a.Operators) == len(b.Operators) && proto.Equal(shape(a), shape(b))
+	if len(a.Operators) != len(b.Operators) {
+		return false
+	}
+	a, b = shape(a), shape(b)
+	defaults.Drop(a)
+	defaults.Drop(b)
+	return proto.Equal(a, b)
 }
 
 // declaresAlike reports whether a submission of a job's own version declares the same parallelism as the job.

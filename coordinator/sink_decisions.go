@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -37,7 +39,11 @@ func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *i
 		return refusal(jobStateError(j, fmt.Sprintf("the sink %s has published to %s, and some of the waiting output may be there too, or may still arrive; with --yes it is published to %s anyway",
 			Quote(s.Id), Quote(MarkerPlace(old)), Quote(MarkerPlace(c.Spec)))))
 	}
-	redirect(s, old, c.Spec)
+	spec := c.Spec
+	if m.Has(feature.NamedDefaults) {
+		spec = defaults.InSink(spec, old.Properties[defaults.Property])
+	}
+	redirect(s, old, spec)
 	return m.decided(index, key, j, s)
 }
 

@@ -120,7 +120,7 @@ func (view *View) Publications(nodeID, incarnation string) []Publication {
 	for _, j := range view.jobs {
 		for _, s := range j.Sinks {
 			if s.NodeId == nodeID && s.Incarnation == incarnation && s.Token != 0 && Publishes(j, s) {
-				out = append(out, publicationOf(j, s))
+				out = append(out, view.publicationOf(j, s))
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (view *View) PublicationOf(jobID, sinkID string, token uint64) (Publication
 	if s == nil || !sinkTokenIsCurrent(s, token) || !Publishes(j, s) {
 		return Publication{}, false
 	}
-	return publicationOf(j, s), true
+	return view.publicationOf(j, s), true
 }
 
 // OtherPublications lists all sinks of a job except the given one, regardless of which node publishes them.
@@ -145,15 +145,15 @@ func (view *View) OtherPublications(jobID, sinkID string) (out []Publication) {
 	}
 	for _, s := range j.Sinks {
 		if s.Id != sinkID && Publishes(j, s) {
-			out = append(out, publicationOf(j, s))
+			out = append(out, view.publicationOf(j, s))
 		}
 	}
 	return out
 }
 
-func publicationOf(j jobState, s sinkState) Publication {
+func (view *View) publicationOf(j jobState, s sinkState) Publication {
 	p := Publication{
-		JobID: j.JobId, SinkID: s.Id, Token: s.Token, NodeID: s.NodeId, Spec: sinkSpec(j, s), Opened: s.Opened, Published: s.Published,
+		JobID: j.JobId, SinkID: s.Id, Token: s.Token, NodeID: s.NodeId, Spec: view.withImpliedDefaults(sinkSpec(j, s)), Opened: s.Opened, Published: s.Published,
 		OpenedUnknown: s.OpenedUnknown, PublishedHash: s.PublishedSequenceSha256,
 		Newest: newestUnit(s), Border: s.Border, Close: s.Close, BaseURL: baseURL(j, s), Problem: s.Problem, MarkerTopics: s.MarkerTopics,
 		JobName: j.Spec.Name, OperatorUID: s.OperatorUid, Operators: j.Spec.Operators, OnError: j.Spec.RecordErrorAction, Finished: ranOut(j),
@@ -227,7 +227,7 @@ func (view *View) ProgramSinks(jobName, operatorUID string) (out []Publication) 
 	for _, j := range view.jobs {
 		for _, s := range j.Sinks {
 			if j.Spec.Name == jobName && s.OperatorUid == operatorUID && traits.OfSink(sinkSpec(j, s)).GetInProgram() && Publishes(j, s) {
-				out = append(out, publicationOf(j, s))
+				out = append(out, view.publicationOf(j, s))
 			}
 		}
 	}

@@ -203,6 +203,7 @@ func (m *Machine) applyAssign(index uint64, c *internalv1.Assign) *internalv1.Co
 	if CheckpointsEnabled(j) && (j.LatestCompleted != 0 || j.Restore != nil) {
 		j.Counts.Restored++
 	}
+	m.settleDefaults(index, j, c.Defaults)
 	m.settleStatus(j)
 	m.touch(j)
 	return &internalv1.CommandResult{FencingToken: index, Attempt: index}

@@ -16,7 +16,7 @@ const FirstVersion uint32 = 1
 // MaxVersion.
 const (
 	MinVersion uint32 = 1
-	MaxVersion uint32 = 11
+	MaxVersion uint32 = 12
 )
 
 // ErrClusterVersion says that a node does not support the cluster's version.
@@ -138,10 +138,13 @@ func (m *Machine) applySetClusterVersion(c *internalv1.SetClusterVersion) (*inte
 	if err := Supported().Check(c.Version); err != nil {
 		return nil, err
 	}
-	hadQuotas := m.Has(feature.Quotas)
+	former, hadQuotas := m.ClusterVersion(), m.Has(feature.Quotas)
 	m.clusterVersion = c.Version
 	if !hadQuotas && m.Has(feature.Quotas) {
 		m.grantWhatIsInUse()
+	}
+	if !feature.NamedDefaults.EnabledAt(former) && m.Has(feature.NamedDefaults) {
+		m.keepDefaults(former)
 	}
 	return &internalv1.CommandResult{}, nil
 }

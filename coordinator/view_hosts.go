@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -264,7 +265,11 @@ func (view *View) SnapshotOf(jobID string, id uint64) (*Snapshot, bool) {
 	if c == nil || !c.Retained {
 		return nil, false
 	}
-	return snapshotOf(j, c), true
+	snap := snapshotOf(j, c)
+	if implied := view.impliedDefaults(); implied == defaults.Release020 { // rule D6 of coordinator/defaults
+		snap.Spec = defaults.InJob(snap.Spec, implied)
+	}
+	return snap, true
 }
 
 func snapshotOf(j jobState, c *holdfastv1.Checkpoint) *Snapshot {

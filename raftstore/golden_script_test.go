@@ -210,7 +210,7 @@ func (g *goldenLog) discover(name string, offsets bool) goldenSubtask {
 func (g *goldenLog) assign(job string, st goldenSubtask) goldenSubtask {
 	v, _ := g.f.machine.Subtask(st.id)
 	g.must(&internalv1.Command{Command: &internalv1.Command_Assign{Assign: &internalv1.Assign{
-		JobId: job, TimeMs: goldenTime, Targets: []*internalv1.AssignTarget{{
+		JobId: job, TimeMs: goldenTime, Defaults: "0.3.0", Targets: []*internalv1.AssignTarget{{
 			SubtaskId: st.id, ExpectedToken: v.Token, NodeId: strings.Repeat("1", 32), Incarnation: "first of n1", SessionId: "session " + job, InstanceId: "instance", ProcessId: "process",
 		}},
 	}}})

@@ -126,6 +126,7 @@ func (g *goldenLog) connecting() {
 		},
 	})
 	g.must(goldenSubmit(spec, nil))
+	g.discover("connecting", true) // the assignment settles the job's defaults
 }
 
 // packing is a job with a gathered sink, whose first three units are packed and partly published.

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
@@ -31,7 +32,10 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 		return nil, err
 	}
 	spec.Owner.ClusterID, spec.Owner.JobName = s.node.ClusterID(), job
-	return table.Sources[spec.Connector].Open(ctx, spec, table.Env)
+	return table.OpenSource(ctx, spec, func() (edition string) {
+		s.node.Read(func(view *coordinator.View, _ *keyed.Store) { edition = view.DefaultsOf(job, spec.Owner.OperatorUID) })
+		return edition
+	})
 }
 
 // ClaimSinks moves the sinks of a program's function to this node, until ctx ends or the node stops.

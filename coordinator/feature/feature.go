@@ -80,4 +80,6 @@ const (
 	SourceRepairs   Feature = 11 // a source that needs a repair suspends its job
 	FreshSuspended  Feature = 11 // a new run with a fresh start replaces a suspended job of the same version
 	SettlesReplaced Feature = 11 // the files of a replaced job are deleted even if that job completed no checkpoint
+
+	NamedDefaults Feature = 12 // sources and sinks name the release whose defaults they have
 )

@@ -108,7 +108,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	if e := checkSpecSize(spec); e != nil {
+	if e := cmp.Or(checkSpecSize(spec), checkEditions(spec, version)); e != nil {
 		return nil, failure.Status(e)
 	}
 	if len(r.Release) > maxRelease {
@@ -147,6 +147,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	var before *holdfastv1.JobSpec
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		spec, before, e = settleSpec(view, spec, r, restore, was)
+		writeEditions(ctx, spec, continuedOperators(view, spec, r, restore, was), version)
 	})
 	if e != nil {
 		return nil, failure.Status(e)

@@ -37,6 +37,7 @@ func (s *Services) restore(ctx context.Context, spec, submitted *holdfastv1.JobS
 		e.Message = what + ": " + e.Message
 		return nil, nil, e
 	}
+	writeSnapshotEditions(m, s.node.ClusterVersion())
 	s.inheritKeyGroups(spec, submitted, r)
 	if e := r.CheckFits(spec, from.AllowNonRestoredState, s.node.ClusterVersion()); e != nil {
 		e.Message = what + ": " + e.Message

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -140,7 +142,8 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, versi
 // admitSink validates a sink that comes from a redirection or a snapshot, and checks that the named job may use the sink's secrets
 // and locations.
 func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.SinkSpec) *holdfastv1.Error {
-	if _, err := s.cfg.Connectors.CheckSink(k); err != nil {
+	_, err := s.cfg.Connectors.CheckSink(k)
+	if err := cmp.Or(err, defaults.Check(k.Properties, s.node.ClusterVersion())); err != nil {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "properties")
 	}
 	return access.RequireSink(ctx, job, k)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -74,12 +75,22 @@ func (t *Table) CheckSource(spec Spec) ([]Place, error) {
 	if err != nil {
 		return nil, err
 	}
-	return k.Check(spec, t.Env)
+	own, err := ForSource(spec)
+	if err != nil {
+		return nil, err
+	}
+	return k.Check(own, t.Env)
 }
 
-// sinkSpec returns the part of a sink's specification that concerns the sink's connector.
-func sinkSpec(k *holdfastv1.SinkSpec) Spec {
-	return Spec{Connector: k.GetConnector(), Topics: k.GetTopics(), Properties: WithoutPolicy(k.GetProperties())}
+// ForSink returns the part of a sink's specification that concerns the sink's connector, with the defaults of the sink's edition.
+// An unknown edition stays among the properties, so that the connector refuses it.
+func ForSink(k *holdfastv1.SinkSpec) Spec {
+	spec := Spec{Connector: k.GetConnector(), Topics: k.GetTopics(), Properties: k.GetProperties()}
+	if own, err := expanded(defaults.Sink, spec); err == nil {
+		spec = own
+	}
+	spec.Properties = WithoutPolicy(spec.Properties)
+	return spec
 }
 
 // CheckSink validates an exactly-once sink, and returns the locations that the sink uses.
@@ -88,14 +99,18 @@ func (t *Table) CheckSink(spec *holdfastv1.SinkSpec) ([]Place, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := PolicyOf(spec.GetProperties()); err != nil {
-		return nil, err
-	}
-	places, err := k.Check(sinkSpec(spec), t.Env)
+	properties, err := defaults.Expand(defaults.Sink, spec.Connector, spec.Properties)
 	if err != nil {
 		return nil, err
 	}
-	if spec.Properties[KeyProperty] != "" && !k.Traits(sinkSpec(spec)).Upserts {
+	if _, err := PolicyOf(properties); err != nil {
+		return nil, err
+	}
+	places, err := k.Check(ForSink(spec), t.Env)
+	if err != nil {
+		return nil, err
+	}
+	if spec.Properties[KeyProperty] != "" && !k.Traits(ForSink(spec)).Upserts {
 		return nil, fmt.Errorf("the connector %q does not upsert, so it cannot have the property %s", spec.Connector, KeyProperty)
 	}
 	return places, nil
@@ -135,7 +150,7 @@ func (t *Table) Probe(ctx context.Context, spec *holdfastv1.SinkSpec) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	return p.Probe(ctx, sinkSpec(spec), t.Env)
+	return p.Probe(ctx, ForSink(spec), t.Env)
 }
 
 // Appends reports whether the target of a valid sink has rows that the sink will not replace. The result `known` is false if the
@@ -147,7 +162,7 @@ func (t *Table) Appends(ctx context.Context, spec *holdfastv1.SinkSpec) (yes, kn
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	return a.Appends(ctx, sinkSpec(spec), t.Env), true
+	return a.Appends(ctx, ForSink(spec), t.Env), true
 }
 
 // OpenSink returns the target of a sink id.
@@ -156,7 +171,7 @@ func (t *Table) OpenSink(ctx context.Context, a Assignment, spec *holdfastv1.Sin
 	if err != nil {
 		return nil, err
 	}
-	return k.Open(ctx, a, sinkSpec(spec), t.Env)
+	return k.Open(ctx, a, ForSink(spec), t.Env)
 }
 
 // OpenDirect returns a sink that subtasks write themselves. See [Direct].

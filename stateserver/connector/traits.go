@@ -25,7 +25,7 @@ func (t *Table) SinkTraits(spec *holdfastv1.SinkSpec) (*holdfastv1.SinkTraits, e
 	if err != nil {
 		return nil, err
 	}
-	return k.Traits(sinkSpec(spec)), nil
+	return k.Traits(ForSink(spec)), nil
 }
 
 // WriteTraits replaces the traits of an operator's source or sink. Sources and sinks that the program runs itself get none.

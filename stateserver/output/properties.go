@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -41,7 +42,11 @@ func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []strin
 // CheckSink is like [CheckProperties] for a single EXACTLY_ONCE sink.
 func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err error) {
 	if !coordinator.Gathered(k) {
-		without, err = kafka.CheckProperties(connector.WithoutPolicy(k.Properties))
+		own := connector.WithoutPolicy(k.Properties)
+		if own["format"] != "" {
+			delete(own, defaults.Property)
+		}
+		without, err = kafka.CheckProperties(own)
 	}
 	problems := append([]error{err}, connector.CheckVariables(k.Properties)...)
 	if k.Properties[partitionerProperty] != "" && !feature.SinkPartitioners.EnabledAt(version) {

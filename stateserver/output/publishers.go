@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/refcount"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -244,7 +245,11 @@ func (w *publication) once(ctx context.Context, d coordinator.Publication) error
 
 // publish opens the sink's target and runs a publisher on that target.
 func (w *publication) publish(ctx context.Context, d coordinator.Publication) error {
-	policy, err := connector.PolicyOf(w.spec.GetProperties())
+	properties, err := defaults.Expand(defaults.Sink, w.spec.GetConnector(), w.spec.GetProperties())
+	if err != nil {
+		return err
+	}
+	policy, err := connector.PolicyOf(properties)
 	if err != nil {
 		return err
 	}
@@ -280,7 +285,7 @@ func (w *publication) backlogs() (all []connector.Backlog) {
 			if other.Units[0].Pack != nil {
 				b.Oldest = other.Published + 1
 			}
-			b.Spec = connector.Spec{Connector: other.Spec.GetConnector(), Topics: other.Spec.GetTopics(), Properties: other.Spec.GetProperties()}
+			b.Spec = connector.ForSink(other.Spec)
 			all = append(all, b)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	"github.com/holdfast-io/holdfast/internal/version"
@@ -98,9 +99,11 @@ func NewDraft(cfg DraftConfig) *Draft {
 		if cfg.JobName == "" {
 			d.m.JobName = was.JobName
 		}
+		edition := defaults.OfSnapshot(was) // the new savepoint no longer says which release wrote the base
 		for _, o := range was.Operators {
 			x := d.add(&holdfastv1.OperatorSnapshot{Operator: proto.CloneOf(o.Operator), Positions: o.Positions, KeyType: o.KeyType})
 			x.base = o
+			defaults.Write(x.Operator, edition)
 		}
 	}
 	d.m.HoldfastVersion, d.m.Kind = version.Version, holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT

@@ -152,7 +152,8 @@ func (w *Watcher) open(h coordinator.SlotHolder, o *holdfastv1.Operator) (connec
 	if !ok {
 		return nil, spec, errors.New("the leader lacks the source's connector")
 	}
-	return holder, spec, nil
+	spec, err := connector.ForSource(spec)
+	return holder, spec, err
 }
 
 // `measure` returns nil for a slot that its source may be about to create.

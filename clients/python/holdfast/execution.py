@@ -39,6 +39,7 @@ from .sourceplan import SourcePlan
 from .version import __version__
 
 SUBMIT = "/holdfast.v1.JobService/Submit"
+CLIENT_HEADER = ("holdfast-client", f"holdfast-python {__version__}")  # a new job gets the defaults of this release
 SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # seconds until a call times out, and seconds until the silence is logged
 POLL = 0.1  # s
 JOIN_WITHIN = 3.0  # s that `execute` waits for all remaining threads, in which user code may hang
@@ -238,7 +239,8 @@ class Execution:
     def _ask(self, channel: grpc.Channel, address: str, method: str, request: Any, answer: Any) -> Any:
         """Makes one call, which ends immediately if the program is stopped."""
         ask: Any = channel.unary_unary(method, type(request).SerializeToString, answer.FromString)
-        call, answered, began = ask.future(request, timeout=SUBMIT_TIMEOUT), threading.Event(), time.monotonic()
+        call = ask.future(request, timeout=SUBMIT_TIMEOUT, metadata=[CLIENT_HEADER])
+        answered, began = threading.Event(), time.monotonic()
         call.add_done_callback(lambda _: answered.set())
         while not answered.wait(POLL):
             if self._stops():

@@ -4,18 +4,21 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
 	"os/signal"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
+	"github.com/holdfast-io/holdfast/internal/version"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -162,11 +165,20 @@ func (e *Environment) submitTo(ctx context.Context, address string, request *hol
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, submitTimeout)
 	defer cancel()
+	ctx = metadata.AppendToOutgoingContext(ctx, version.ClientHeader, e.client())
 	answer, err := holdfastv1.NewJobServiceClient(conn).Submit(ctx, request)
 	if e.onNode != nil {
 		e.onNode.Embedder.Submitted(err)
 	}
 	return answer, err
+}
+
+// client returns the name and the version of the program's client, in the characters that a header may have.
+func (e *Environment) client() string {
+	if e.onNode == nil {
+		return "holdfast-go " + version.Version
+	}
+	return url.PathEscape(e.onNode.ClientName) + " " + url.PathEscape(e.onNode.ClientVersion)
 }
 
 // mayTryAgain reports whether a call may be repeated after this error. Repeating a submission is safe, whether or not the first one
