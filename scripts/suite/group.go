@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -77,14 +79,20 @@ func (g *group) has(t goTest) bool {
 	return t.isBuilt(g.tags)
 }
 
+// matchesDir is like the patterns of the go command, whose /... stops at another module.
 func matchesDir(pattern, dir string) bool {
-	if top, ok := strings.CutSuffix(pattern, "/..."); ok {
-		return isWithin(dir, top)
+	top, recursive := strings.CutSuffix(pattern, "/...")
+	if dir == top {
+		return true
 	}
-	return dir == pattern
+	if !recursive || !isWithin(dir, top) {
+		return false
+	}
+	_, err := os.Stat(dir + "/go.mod")
+	return err != nil && matchesDir(pattern, path.Dir(dir))
 }
 
-// isWithin reports whether path is top or lies below it.
-func isWithin(path, top string) bool {
-	return top == "." || path == top || strings.HasPrefix(path, top+"/")
+// isWithin reports whether name is top or lies below it.
+func isWithin(name, top string) bool {
+	return top == "." || name == top || strings.HasPrefix(name, top+"/")
 }

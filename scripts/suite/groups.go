@@ -51,7 +51,7 @@ var quickGroups = []group{
 }
 
 var commitGroups = []group{
-	{name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade", lock: "compat", needs: slices.Concat(list("programs", "last release", "postgres"), clients)},
+	{name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade", needs: slices.Concat(list("programs", "last release", "postgres"), clients)},
 	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/protocol"), subtests: list("go", "python"), flags: list("-parallel=4"), needs: list("python"), env: list("HOLDFAST_CONFORMANCE=go,python")},
 	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/simple"), subtests: list("java", "typescript"), flags: list("-parallel=4"), needs: list("java", "typescript"), env: list("HOLDFAST_CONFORMANCE=java,typescript")},
 	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/semantics"), subtests: list("go", "python", "java", "typescript", "go-on-nodes", "python-on-nodes"), needs: cluster},
