@@ -154,7 +154,8 @@ func (d database) defaults(t *testing.T) {
 }
 
 func (d database) equalKeys(t *testing.T) {
-	d.Query(t, "CREATE EXTENSION citext; CREATE TABLE users (name citext, n numeric, visits int, other int, PRIMARY KEY (name, n))")
+	d.Query(t, `CREATE SCHEMA extensions; CREATE EXTENSION citext SCHEMA extensions; -- which is not in the search path
+		CREATE TABLE users (name extensions.citext, n numeric, visits int, other int, PRIMARY KEY (name, n))`)
 	sink := d.sink("users", "key", "n,name")
 	sink.Publish(t)
 	sink.Write(t, `{"name":"ada","n":1,"visits":1}`, `{"name":"bob","n":1}`, `-{"name":"BOB","n":1}`)

@@ -108,11 +108,11 @@ func (w *writer) insertInto(g *group) string {
 func (w *writer) sameKey(g *group) string {
 	conditions := make([]string, len(w.key))
 	for n, i := range w.key {
-		format := "stored.%s = given.%[1]s"
+		name := quote(w.columns[i].name)
+		conditions[n] = fmt.Sprintf("stored.%s %s given.%[1]s", name, w.columns[i].equal)
 		if g.rows[0][i] == null {
-			format = "stored.%s IS NULL"
+			conditions[n] = fmt.Sprintf("stored.%s IS NULL", name)
 		}
-		conditions[n] = fmt.Sprintf(format, quote(w.columns[i].name))
 	}
 	return strings.Join(conditions, " AND ")
 }

@@ -40,6 +40,8 @@ type column struct {
 	array         bool
 	// `cast` is the type's name without a length. `collation` is a COLLATE clause if the column's collation is not deterministic.
 	cast, collation string
+	// `equal` is the operator that compares values as the column's indexes do.
+	equal string
 	// nullIfAbsent is set if writing null does the same as leaving the column out of an insert.
 	nullIfAbsent bool
 	// `fixed` is set for an identity column that no update may set.
@@ -58,7 +60,7 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid =
 const canUpdate, canInsert, canDelete = 4, 8, 16
 
 // columnsQuery lists a table's columns. It resolves each column's type through domains and arrays.
-const columnsQuery = `WITH RECURSIVE walk (number, depth, type, modifier, array_type, has_default) AS (
+var columnsQuery = `WITH RECURSIVE walk (number, depth, type, modifier, array_type, has_default) AS (
 	SELECT attnum, 0, atttypid, atttypmod, NULL::oid, atthasdef OR attidentity <> '' FROM pg_attribute
 	WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
 	UNION ALL
@@ -68,7 +70,7 @@ const columnsQuery = `WITH RECURSIVE walk (number, depth, type, modifier, array_
 SELECT DISTINCT ON (number) attname, type, modifier, array_type IS NOT NULL, format_type(coalesce(array_type, type), -1),
 	(SELECT format(' COLLATE %s', oid::regcollation) FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
 	NOT has_default AND has_column_privilege(attrelid, attnum, 'INSERT'), (SELECT typname FROM pg_type WHERE oid = type),
-	attidentity = 'a', attgenerated <> '', (SELECT typrelid FROM pg_type WHERE oid = type)
+	attidentity = 'a', attgenerated <> '', (SELECT typrelid FROM pg_type WHERE oid = type), ` + OperatorOf("atttypid", Equal) + `
 FROM walk JOIN pg_attribute ON attrelid = $1 AND attnum = number ORDER BY number, depth DESC`
 
 // uniqueIndexesQuery lists a table's unique indexes. It reads indnullsnotdistinct through JSON, because servers before 15 lack that
@@ -117,7 +119,7 @@ func (t *table) readColumns(ctx context.Context, db *connection) error {
 			t.generated = append(t.generated, string(row[0]))
 			continue
 		}
-		col := column{name: string(row[0]), array: isTrue(row[3]), cast: string(row[4]), collation: string(row[5])}
+		col := column{name: string(row[0]), array: isTrue(row[3]), cast: string(row[4]), collation: string(row[5]), equal: string(row[11])}
 		col.nullIfAbsent, col.typeName, col.fixed = isTrue(row[6]) && !t.view, string(row[7]), isTrue(row[8])
 		col.oid, _ = strconv.Atoi(string(row[1])) // the server sends numbers
 		col.modifier, _ = strconv.Atoi(string(row[2]))
