@@ -70,4 +70,14 @@ func TestProbe_NamesTheRemedy(t *testing.T) {
 	probe("set ssl.ca.pem", "t", "ssl.ca.pem", string(tlstest.NewCA(t, "other").PEM))
 	probe("has no table", "absent", "ssl.ca.pem", string(ca.PEM))
 	probe("has no table", "absent", "sslmode", "require")
+
+	cert, key = ca.Issue(tlstest.Leaf{Name: "project:instance"}) // as Cloud SQL's certificates, it has no host name
+	d.WriteFile("data/server.crt", string(cert))
+	d.WriteFile("data/server.key", string(key))
+	d.Kill()
+	d.Restart()
+	probe("set sslmode to verify-ca", "t", "ssl.ca.pem", string(ca.PEM))
+	probe("has no table", "absent", "sslmode", "verify-ca", "ssl.ca.pem", string(ca.PEM))
+	probe("set ssl.ca.pem", "t", "sslmode", "verify-ca", "ssl.ca.pem", string(tlstest.NewCA(t, "other").PEM))
+	probe("verify-ca needs ssl.ca.pem", "t", "sslmode", "verify-ca")
 }

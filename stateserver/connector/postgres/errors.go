@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -117,10 +118,15 @@ func CauseOf(err error) (cause string, lasting bool) {
 		return server.Message, false
 	case server != nil:
 		return "the server answered with SQLSTATE " + server.Code + "; its log has the message", false
+	case unverified != nil && errors.As(err, new(x509.HostnameError)):
+		return unverified.Error() + "; use a name of the certificate in the URL, or set sslmode to verify-ca and ssl.ca.pem to the server's CA", true
 	case unverified != nil:
 		return unverified.Error() + "; set ssl.ca.pem to the server's CA", true
 	case strings.Contains(err.Error(), "read only connection"):
-		return "the server is read-only; promote it if it is a replica, or let the URL lead to the primary", false
+		return "the server is read-only for this user; if it is a replica, promote it or let the URL lead to the primary, and otherwise turn " +
+			"default_transaction_read_only off for the user", false
+	case strings.Contains(err.Error(), "server is in standby mode"):
+		return "the server is a read-only replica; promote it, or let the URL lead to the primary", false
 	case strings.Contains(err.Error(), "server refused TLS"):
 		return "the server has no TLS; set sslmode to disable to connect without it", true
 	case strings.Contains(err.Error(), "server did not complete authentication"):

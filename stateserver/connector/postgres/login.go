@@ -25,7 +25,7 @@ type Login struct {
 	URL         string `key:"url" required:"true" doc:"The database, as postgres://user@host:5432/database. It may end in ?sslmode=MODE, and must not contain a password."`
 	User        string `key:"username" doc:"The user, if the URL has none."`
 	Password    string `key:"password" doc:"A reference to a secret of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}."`
-	SSLMode     string `key:"sslmode" choices:"disable,require,verify-full" doc:"require encrypts without verifying the server. The default is verify-full, or disable for a loopback address."`
+	SSLMode     string `key:"sslmode" choices:"disable,require,verify-ca,verify-full" doc:"require encrypts, and verifies the server only if ssl.ca.pem is set. verify-ca verifies its certificate, but not its host name. The default is verify-full, or disable for a loopback address."`
 	CA          string `key:"ssl.ca.pem" doc:"The CA certificates to trust instead of the system's, as PEM or a reference to a secret."`
 	Certificate string `key:"ssl.certificate.pem" doc:"A client certificate, as PEM or a reference to a secret."`
 	PrivateKey  string `key:"ssl.key.pem" doc:"A reference to the secret that has the client certificate's key."`
@@ -60,14 +60,16 @@ func (s Login) Parse() (a Database, _ error) {
 		a.sslMode = "disable"
 	}
 	query.Del("sslmode")
-	if err != nil || len(query) > 0 || !slices.Contains([]string{"", "disable", "require", "verify-full"}, a.sslMode) {
-		return a, errors.New("url may have only the parameter sslmode, with the value disable, require or verify-full")
+	if err != nil || len(query) > 0 || !slices.Contains([]string{"", "disable", "require", "verify-ca", "verify-full"}, a.sslMode) {
+		return a, errors.New("url may have only the parameter sslmode, with the value disable, require, verify-ca or verify-full")
 	}
 	port, err := strconv.ParseUint(cmp.Or(u.Port(), "5432"), 10, 16)
 	a.port = uint16(port)
 	switch {
 	case err != nil:
 		return a, errors.New("the port in url must be below 65536")
+	case a.sslMode == "verify-ca" && s.CA == "":
+		return a, errors.New("sslmode verify-ca needs ssl.ca.pem, because anyone can get a certificate from the system's CAs")
 	case a.user == "":
 		return a, errors.New("the connector needs a user: write postgres://user@host:5432/database, or set the property username")
 	case strings.Contains(a.user+a.database, "${"):
@@ -129,6 +131,13 @@ func tlsConfig(a Database, secrets map[string]string) (*tls.Config, error) {
 			return nil, publish.Problemf("ssl.ca.pem has no certificate in PEM format")
 		}
 	}
+	if a.sslMode == "verify-ca" {
+		if ca == "" {
+			return nil, publish.Problemf("sslmode verify-ca needs a certificate in ssl.ca.pem, but its secret is empty")
+		}
+		c.InsecureSkipVerify = true
+		c.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, c.RootCAs) }
+	}
 	if cert, key := secrets["ssl.certificate.pem"], secrets["ssl.key.pem"]; cert+key != "" {
 		pair, err := tls.X509KeyPair([]byte(cert), []byte(key))
 		if err != nil {
@@ -137,4 +146,16 @@ func tlsConfig(a Database, secrets map[string]string) (*tls.Config, error) {
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
+}
+
+// verifyChain checks that one of the given CAs has signed a server's certificate, for any host name.
+func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, intermediate := range chain[1:] { // TLS refuses a server without a certificate
+		options.Intermediates.AddCert(intermediate)
+	}
+	if _, err := chain[0].Verify(options); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+	return nil
 }
