@@ -22,6 +22,8 @@ type table struct {
 	// Key names the columns that identify a row; see chooseKey. Deferrable is set if the table's primary key is deferrable.
 	Key                                   []string
 	Deferrable, Inherited, Policed, Owned bool
+	// PartlyPublished is set if some publication has a list of the table's columns, or lacks generated columns that it could have.
+	PartlyPublished bool
 	// Parts holds the table itself, and then its partitions at all levels.
 	Parts []part
 	// Grown is set if the slot has named a partition that Parts lacks.
@@ -42,6 +44,10 @@ type column struct {
 	// Cast is the name of the column's type without a length. Collation is a COLLATE clause, or empty.
 	Cast, Collation              string
 	Generated, NotNull, Readable bool
+	// Virtual is set for a generated column that is not stored.
+	Virtual bool
+	// Equal and Greater are the operators that agree with the order of the column's values.
+	Equal, Greater string
 	// Filled is set if rows that existed when the column was added have a default value in it.
 	Filled bool
 }
@@ -65,7 +71,7 @@ type part struct {
 
 // tableQuery describes a table. A partition was created as one if some column's entry dates from the command that made the system
 // columns, because ATTACH PARTITION updates the entries of all other columns. Types with an OID below 16384 are built in.
-const tableQuery = `WITH RECURSIVE root AS (SELECT coalesce(to_regclass($1), to_regclass($2), to_regclass($3))::oid AS oid),
+var tableQuery = `WITH RECURSIVE root AS (SELECT coalesce(to_regclass($1), to_regclass($2), to_regclass($3))::oid AS oid),
 tree (oid, depth, link, born) AS (
 	SELECT oid, 0, '', true FROM root
 	UNION ALL
@@ -84,11 +90,17 @@ used (attname, type) AS (
 SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relkind AS kind,
 	row_security_active(c.oid) AS policed, pg_has_role(c.relowner, 'USAGE') AS owned, NOT k.indimmediate AS deferrable,
 	c.relkind = 'r' AND EXISTS (SELECT FROM tree WHERE depth > 0) AS inherited,
+	EXISTS (SELECT FROM tree JOIN pg_publication_rel r ON prrelid = tree.oid WHERE to_json(r) ->> 'prattrs' IS NOT NULL)
+		OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped) AND EXISTS (
+			SELECT FROM pg_publication p WHERE to_json(p) ->> 'pubgencols' = 'n' AND EXISTS (
+				SELECT FROM pg_get_publication_tables(pubname::text) g JOIN tree ON tree.oid = g.relid)) AS partlypublished,
 	ARRAY(SELECT attname FROM unnest((k.indkey::int2[])[0:k.indnkeyatts - 1]) WITH ORDINALITY u (number, place)
 		JOIN pg_attribute ON attrelid = c.oid AND attnum = number ORDER BY place) AS key,
 	ARRAY(SELECT json_build_object('name', attname, 'number', attnum, 'type', atttypid::int8, 'version', a.xmin::text,
 			'cast', format_type(atttypid, -1), 'collation', ' COLLATE ' || nullif(attcollation, 0)::regcollation,
 			'generated', attgenerated <> '', 'notnull', attnotnull, 'readable', has_column_privilege(c.oid, attnum, 'SELECT'),
+			'virtual', attgenerated = 'v', 'equal', ` + postgres.OperatorOf("atttypid", postgres.Equal) + `,
+			'greater', ` + postgres.OperatorOf("atttypid", postgres.Greater) + `,
 			'filled', attname IN (SELECT attname FROM tree JOIN pg_attribute ON attrelid = tree.oid WHERE atthasmissing))
 		FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum) AS columns,
 	ARRAY(SELECT json_build_object('oid', p.oid::int8, 'name', format('%s.%I', p.relnamespace::regnamespace, p.relname),
@@ -139,6 +151,22 @@ func (p part) logs(columns []string) bool {
 	return p.Identity == identityFull || !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(p.Indexed, name) })
 }
 
+// identifiedBy reports whether the part holds rows whose replica identity has the given column.
+func (p part) identifiedBy(column string) bool { return p.File != 0 && p.logs([]string{column}) }
+
+// identifiedByGenerated reports whether the replica identity of some rows has a generated column.
+func (t *table) identifiedByGenerated() bool {
+	return slices.ContainsFunc(t.Columns, func(c column) bool {
+		return c.Generated && slices.ContainsFunc(t.Parts, func(p part) bool { return p.identifiedBy(c.Name) })
+	})
+}
+
+// allowsFull reports whether the source may advise REPLICA IDENTITY FULL. The updates of the table would fail if a publication lacked
+// one of its columns.
+func (t *table) allowsFull() bool {
+	return !t.PartlyPublished && !slices.ContainsFunc(t.Columns, func(c column) bool { return c.Virtual })
+}
+
 // describeAll describes the source's tables, in the order of their names.
 func (c *config) describeAll(ctx context.Context, db *session) (all []*table, _ error) {
 	for _, name := range c.spec.Topics {
@@ -172,24 +200,4 @@ func (t *table) column(name string) *column {
 		return &t.Columns[i]
 	}
 	return nil
-}
-
-// keyList returns the quoted columns of the key.
-func (t *table) keyList() string {
-	names := make([]string, len(t.Key))
-	for i, name := range t.Key {
-		names[i] = quote(name)
-	}
-	return strings.Join(names, ", ")
-}
-
-// keyOf returns the expressions that convert the texts of a key into values which compare as those in the table do. `format` gives
-// the text of one column from a number, which is `first` for the first column.
-func (t *table) keyOf(format string, first int) string {
-	values := make([]string, len(t.Key))
-	for i, name := range t.Key {
-		c := t.column(name)
-		values[i] = "(" + fmt.Sprintf(format, first+i) + ")::text::" + c.Cast + c.Collation
-	}
-	return strings.Join(values, ", ")
 }

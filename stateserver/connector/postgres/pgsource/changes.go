@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pglogrepl"
 
@@ -170,7 +171,7 @@ func (r *reader) locate(ctx context.Context, t *followed, changes []*change) ([]
 			return "false"
 		}
 		args = append(args, bound...)
-		return fmt.Sprintf("(%s) <= (%s)", t.keyOf("k ->> %d", 0), t.keyOf("$%d", len(args)-len(bound)+1))
+		return "NOT (" + strings.Join(t.greater(t.keyOf("k ->> %d", 0), t.keyOf("$%d", len(args)-len(bound)+1)), " OR ") + ")"
 	}
 	isDone, isInChunk := upTo(progress.Done), "true"
 	if !progress.Whole {

@@ -129,11 +129,7 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 	for i, name := range l.columns {
 		row[i], names[i] = &pglogrepl.TupleDataColumn{}, quote(name)
 	}
-	after := "true"
-	if t.Reading.Last != nil {
-		after = fmt.Sprintf("(%s) > (%s)", t.keyList(), t.keyOf("$%d", 1))
-	}
-	sql := fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", strings.Join(names, ", "), t.Name, after, t.keyList(), limit)
+	sql := t.chunkQuery(strings.Join(names, ", "), t.Reading.Last != nil, limit)
 	returned, now, illegible := 0, time.Now().UnixMicro(), ""
 	err := r.db.each(ctx, sql, t.Reading.Last, func(values [][]byte) {
 		returned++

@@ -90,6 +90,11 @@ func needsUser(format string, args ...any) error {
 	return &obstacle{text: fmt.Sprintf(format, args...)}
 }
 
+// howToSet returns the advice for changing a setting of the server. Managed services forbid ALTER SYSTEM.
+func howToSet(name, value string) string {
+	return fmt.Sprintf("on a managed service, set %s in the service's parameters; elsewhere, run as a superuser: ALTER SYSTEM SET %[1]s = %s;", name, value)
+}
+
 // `undecodable` is an error with which the server has ended the slot's changes, and which may come again at the same place in the log.
 type undecodable struct{ error }
 

@@ -78,7 +78,7 @@ func (t *followed) lookUp(c *change) string {
 	for _, f := range c.missing() {
 		columns = append(columns, quote(f.column))
 	}
-	return fmt.Sprintf("SELECT %s FROM %s WHERE (%s) = (%s)", strings.Join(columns, ", "), t.Name, t.keyList(), t.keyOf("$%d", 1))
+	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", strings.Join(columns, ", "), t.Name, t.equal(t.keyColumns(), t.keyOf("$%d", 1)))
 }
 
 // readValues runs the queries of lookUp, and adapts their number to the size of the values.
@@ -124,6 +124,9 @@ func (r *reader) withoutRow(c *change) {
 		return
 	}
 	c.op = 0
-	r.noticeOnce("values-gone", fmt.Sprintf("an update of %s is left out, because it lacks a required large value, and its row has been deleted since; "+
-		"to get every update, run: ALTER TABLE %[1]s REPLICA IDENTITY FULL;", c.table.Name))
+	text := fmt.Sprintf("an update of %s is left out, because it lacks a required large value, and its row has been deleted since", c.table.Name)
+	if c.table.allowsFull() {
+		text += fmt.Sprintf("; to get every update, run: ALTER TABLE %s REPLICA IDENTITY FULL;", c.table.Name)
+	}
+	r.noticeOnce("values-gone", text)
 }

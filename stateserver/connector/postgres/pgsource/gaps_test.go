@@ -135,6 +135,21 @@ func TestGaps_OfTheSlot(t *testing.T) {
 	}
 }
 
+func TestGaps_IdleSlotNamesItsSetting(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.StartLogical(t)
+	if db.Version(t) < 18 {
+		t.Skip("slots have an idle timeout from PostgreSQL 18 on")
+	}
+	j := following(t, db)
+	j.stopFully()
+	db.Query(t, "RESET ROLE; ALTER SYSTEM SET idle_replication_slot_timeout = '1s'; SELECT pg_reload_conf()")
+	await.Until(t, patience, "the slot to be invalidated", func() bool {
+		return len(db.Query(t, "RESET ROLE; CHECKPOINT; SELECT 1 FROM pg_replication_slots WHERE invalidation_reason IS NOT NULL")) > 0
+	})
+	j.start(false).expectFailure(string(gapSlotInvalidated), "idle_replication_slot_timeout")
+}
+
 // P4.
 func TestGaps_OtherServer(t *testing.T) {
 	t.Parallel()

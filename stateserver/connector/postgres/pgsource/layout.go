@@ -17,6 +17,9 @@ type tuple []*pglogrepl.TupleDataColumn
 // typeJSON marks a value of a tuple that is already in the form of rows.
 const typeJSON = 'j'
 
+// largestValue is the size of a value's text above which the value cannot fit into a record, and is not converted.
+const largestValue = 4 * rows.MaxRecord
+
 // tableField names the table in the keys of a source with several tables. Rows have it if they are plain or their type declares it.
 const tableField = "_table"
 
@@ -268,6 +271,10 @@ func (l *layout) appendRow(dst []byte, fields []field, row tuple, last []byte, r
 		case typeJSON:
 			dst = append(dst, v.Data...)
 		default:
+			if len(v.Data) > largestValue {
+				dst, rec.err = append(dst, "null,"...), rows.ErrTooLarge
+				continue
+			}
 			dst = f.encode(dst, v.Data)
 			if l.illegible(v.Data) && rec.err == nil {
 				rec.err = rows.InColumn(f.column, rows.ErrNotUTF8)

@@ -44,6 +44,8 @@ type reader struct {
 	accepts, mayDiverge bool
 	diverged            *gap
 
+	// `polling` is held while the reader may use `db`.
+	polling sync.Mutex
 	// `db` is nil while the reader is not connected. A bounded source has no stream and no decoder.
 	db      *session
 	stream  *stream
@@ -94,8 +96,13 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 		_ = backoff.Sleep(ctx, min(wait, pollWait)) // the caller sees the end of ctx
 		return nil
 	}
+	r.polling.Lock()
+	defer r.polling.Unlock()
 	defer r.publish()
 	err := r.step(ctx, b, limit)
+	if refusal, ok := errors.AsType[unpublishable](err); ok {
+		err = r.withdraw(ctx, r.db, refusal)
+	}
 	switch {
 	case err == nil || ctx.Err() != nil:
 		if err != nil {
@@ -109,6 +116,18 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 		return err
 	}
 	return r.retry(err)
+}
+
+// `watch` returns a function with which another goroutine asks whether the server has ended a session. During a poll the answer is
+// no, because the reader then finds out by itself.
+func (r *reader) watch(db *session) func() bool {
+	return func() bool {
+		if !r.polling.TryLock() {
+			return false
+		}
+		defer r.polling.Unlock()
+		return db.ended()
+	}
 }
 
 // errEnd means that a bounded source has read all its tables.
@@ -234,6 +253,9 @@ func (r *reader) checkCatalog(ctx context.Context) error {
 		if g := r.publicationGap(p); g != nil {
 			return r.suspend(g)
 		}
+		if p.breaksUpdates(tables) { // the next connection repairs it, or says how to
+			return waiting("the publication must get the generated columns of a replica identity")
+		}
 	}
 	for i, t := range r.tables {
 		if err := r.update(ctx, t, tables[i]); err != nil {
@@ -358,6 +380,8 @@ func (r *reader) disconnect() {
 
 // Close implements [source.Reader].
 func (r *reader) Close() error {
+	r.polling.Lock()
+	defer r.polling.Unlock()
 	r.disconnect()
 	return nil
 }

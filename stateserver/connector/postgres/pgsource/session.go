@@ -15,6 +15,9 @@ import (
 // queryTimeout bounds a statement, so that a server that has vanished is noticed.
 const queryTimeout = 2 * time.Minute
 
+// idleLimit is how long the server keeps the locks of a source that has frozen or vanished inside a transaction.
+const idleLimit = "8s"
+
 // textForms fixes the text of values, whatever the defaults of the database and the user are. With row_security off, a policy that
 // would hide rows causes an error instead.
 var textForms = map[string]string{
@@ -33,6 +36,9 @@ func (c *config) connectionConfig() (*pgconn.Config, error) {
 	}
 	maps.Copy(pc.RuntimeParams, textForms)
 	pc.RuntimeParams["application_name"] = c.name
+	pc.RuntimeParams["idle_in_transaction_session_timeout"] = idleLimit
+	// The user may be read-only.
+	pc.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
 	if c.bounded() { // a replica will do
 		pc.ValidateConnect = nil
 	}
@@ -76,6 +82,14 @@ func hangUp(pg *pgconn.PgConn) {
 }
 
 func (s *session) close() { hangUp(s.pg) }
+
+// `ended` reports whether the server has ended an idle session. It waits for no answer.
+func (s *session) ended() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
+	defer cancel()
+	_, err := s.pg.ReceiveMessage(ctx)
+	return err != nil && s.pg.IsClosed()
+}
 
 // exec runs statements without parameters.
 func (s *session) exec(ctx context.Context, sql string) error {

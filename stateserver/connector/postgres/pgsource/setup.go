@@ -2,10 +2,7 @@ package pgsource
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/spelling"
@@ -23,11 +20,14 @@ type server struct {
 
 const serverQuery = `SELECT current_setting('server_version_num')::int AS version, oid::int8 AS database, quote_ident(datname) AS databasename,
 	current_setting('wal_level') AS wallevel, current_setting('synchronous_standby_names') AS standbys,
-	current_setting('max_slot_wal_keep_size', true) = '-1' AS unlimited, has_database_privilege(oid, 'CREATE') AS maycreate
+	current_setting('max_slot_wal_keep_size', true) = '-1' AS unlimited, has_database_privilege(oid, 'CREATE') AND ` + mayWrite + ` AS maycreate
 FROM pg_database WHERE datname = current_database()`
 
+// mayWrite is the condition that the user's sessions are not read-only.
+const mayWrite = "NOT current_setting('default_transaction_read_only')::bool"
+
 // Versions of PostgreSQL.
-const oldestVersion, withFailoverSlots = 130000, 170000
+const oldestVersion, withFailoverSlots, withGeneratedIdentity = 130000, 170000, 180000
 
 // checkServer reads the server's settings, and checks that they allow the source's mode.
 func (c *config) checkServer(ctx context.Context, db *session) (s server, _ error) {
@@ -37,8 +37,9 @@ func (c *config) checkServer(ctx context.Context, db *session) (s server, _ erro
 	case s.Version < oldestVersion:
 		return s, needsUser("the source needs PostgreSQL 13 or newer, but %s has version %d", c.database.Place(), s.Version/10000)
 	case s.WALLevel != "logical" && !c.bounded():
-		return s, needsUser("following a table needs wal_level logical, but %s has %s; as a superuser, run: ALTER SYSTEM SET wal_level = logical; "+
-			"and restart the server. A source that reads the table only once does not need this", c.database.Place(), s.WALLevel)
+		return s, needsUser("following a table needs wal_level logical, but %s has %s; %s and restart the server. Amazon RDS calls the setting "+
+			"rds.logical_replication, and Cloud SQL cloudsql.logical_decoding. A source that reads the table only once does not need this",
+			c.database.Place(), s.WALLevel, howToSet("wal_level", "logical"))
 	}
 	return s, nil
 }
@@ -112,10 +113,14 @@ func (c *config) checkTable(t *table) error {
 		}
 		if !p.logs(t.Key) {
 			identity := "DEFAULT"
-			if t.Parts[0].Identity == identityIndex && len(t.Parts[0].Indexed) > 0 {
+			if t.Parts[0].Identity == identityIndex && len(t.Parts[0].Indexed) > 0 && t.allowsFull() {
 				identity = "FULL"
 			}
 			return needsUser("the replica identity of %s lacks the key (%s); run: ALTER TABLE %[1]s REPLICA IDENTITY %[3]s;", p.Name, t.keyList(), identity)
+		}
+		if i := slices.IndexFunc(t.Columns, func(c column) bool { return c.Virtual }); i >= 0 && p.identifiedBy(t.Columns[i].Name) {
+			return unpublishable{needsUser("PostgreSQL refuses the updates and deletes of a published table that has both the replica identity FULL and a "+
+				"virtual column, as %s has with %q; make the column STORED, or run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", p.Name, t.Columns[i].Name), t}
 		}
 	}
 	return nil
@@ -180,119 +185,4 @@ func (c *config) checkColumns(t *table) error {
 		}
 	}
 	return nil
-}
-
-// publication is what the catalog says about the source's publication.
-type publication struct {
-	// Version changes when the publication is created again, or its options change. It is empty if there is no publication.
-	Version           string
-	Complete, ViaRoot bool
-	Owned             bool
-	// Members has an entry for each of the source's tables that is published.
-	Members map[uint32]member
-}
-
-type member struct {
-	// Version changes when the table is added again.
-	Version string
-	// Filtered is set if only some rows are published. Columns has the numbers of the published columns, or is nil for all.
-	Filtered bool
-	Columns  []int
-}
-
-// publicationQuery reads newer columns through JSON, and finds the entries for schemas through pg_depend, because older servers lack them.
-const publicationQuery = `SELECT format('%s/%s', p.oid, p.xmin) AS version, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS complete,
-	pubviaroot AS viaroot, pg_has_role(pubowner, 'USAGE') AS owned,
-	(SELECT json_object_agg(c.oid, json_build_object(
-		'version', (SELECT string_agg(d.objid::text, ',' ORDER BY d.objid) FROM pg_depend d JOIN pg_depend e USING (classid, objid)
-			WHERE d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid AND e.refobjsubid = 0 AND e.refobjid IN (c.oid, c.relnamespace)),
-		'filtered', EXISTS (SELECT FROM pg_publication_rel r WHERE prpubid = p.oid AND prrelid = c.oid AND to_json(r) ->> 'prqual' IS NOT NULL),
-		'columns', (SELECT json_agg(n::int) FROM pg_publication_rel r, json_array_elements_text((to_json(r) ->> 'prattrs')::json) n
-			WHERE prpubid = p.oid AND prrelid = c.oid)))
-	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ($2::oid[])
-		AND (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1)) AS members
-FROM pg_publication p WHERE pubname = $1`
-
-func (c *config) readPublication(ctx context.Context, db *session, tables []*table) (p publication, _ error) {
-	var oids []string
-	for _, t := range tables {
-		oids = append(oids, fmt.Sprint(t.OID))
-	}
-	err := db.get(ctx, &p, publicationQuery, c.publication(), "{"+strings.Join(oids, ",")+"}")
-	if errors.Is(err, errNoRow) {
-		return p, nil
-	}
-	return p, err
-}
-
-// checkMember refuses a publication that leaves out rows of a table, or columns that the job may need.
-func (c *config) checkMember(t *table, m member) error {
-	name := quote(c.publication())
-	all := fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s; ALTER PUBLICATION %[1]s ADD TABLE %[2]s;", name, t.Name)
-	switch {
-	case m.Filtered:
-		return needsUser("the publication %s has only some rows of %s; filter them in the program, and run: %s", name, t.Name, all)
-	case m.Columns == nil:
-		return nil
-	case c.fields == nil:
-		return needsUser("the publication %s has only some columns of %s; give the program's rows a type with those columns, or run: %s", name, t.Name, all)
-	}
-	for _, col := range t.Columns {
-		if c.reads(t, col.Name) && !slices.Contains(m.Columns, col.Number) {
-			return needsUser("the publication %s lacks the column %q of %s, which the job reads; to publish all columns, run: %s", name, col.Name, t.Name, all)
-		}
-	}
-	return nil
-}
-
-// planPublication returns the statements that make the publication fit, or an error with those statements if the source may not run
-// them.
-func (c *config) planPublication(ctx context.Context, db *session, s server, tables []*table) (statements string, _ error) {
-	p, err := c.readPublication(ctx, db, tables)
-	if err != nil {
-		return "", err
-	}
-	name, may := quote(c.publication()), c.Publication == "" && (p.Owned || p.Version == "" && s.MayCreate)
-	const options = "(publish = 'insert, update, delete, truncate', publish_via_partition_root = true)"
-	var missing []string
-	for _, t := range tables {
-		m, published := p.Members[t.OID]
-		if err := c.checkMember(t, m); err != nil {
-			return "", err
-		}
-		if !published {
-			missing, may = append(missing, t.Name), may && t.Owned
-		}
-	}
-	switch {
-	case p.Version == "":
-		statements = fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH %s;", name, strings.Join(missing, ", "), options)
-	case !p.Complete || !p.ViaRoot && slices.ContainsFunc(tables, (*table).partitioned):
-		statements = fmt.Sprintf("ALTER PUBLICATION %s SET %s;", name, options)
-	case missing != nil:
-		statements = fmt.Sprintf("ALTER PUBLICATION %s ADD TABLE %s;", name, strings.Join(missing, ", "))
-	}
-	if statements != "" && !may {
-		return "", needsUser("the source needs a publication with all changes of its tables, and may not set that up itself; have the owner of "+
-			"the tables run this, with the privilege CREATE on the database %s: %s", s.DatabaseName, statements)
-	}
-	return statements, nil
-}
-
-// ensurePublication creates or completes the source's own publication, and returns the publication's state afterwards.
-func (c *config) ensurePublication(ctx context.Context, db *session, s server, tables []*table) (publication, error) {
-	for range 3 { // the options, the tables, and a last look
-		statements, err := c.planPublication(ctx, db, s, tables)
-		if err != nil {
-			return publication{}, err
-		}
-		if statements == "" {
-			return c.readPublication(ctx, db, tables)
-		}
-		if err := db.exec(ctx, statements); err != nil && !hasCode(err, duplicateObject, uniqueViolation) { // a zombie was faster
-			return publication{}, err
-		}
-	}
-	return publication{}, needsUser("the publication %s does not list all tables of the source; if one is a partition of a published table, name that table instead",
-		quote(c.publication()))
 }

@@ -29,6 +29,10 @@ func TestSetUp_Refusals(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.StartLogical(t)
 	const table, foreign = "CREATE TABLE @ (id int PRIMARY KEY)", "RESET ROLE; CREATE TABLE @ (id int PRIMARY KEY); "
+	options := "publish = 'insert, update, delete, truncate', publish_via_partition_root = true"
+	if db.Version(t) >= 18 {
+		options += ", publish_generated_columns = stored"
+	}
 	for i, c := range []struct{ prepare, property, remedy string }{
 		{"CREATE TABLE @ (n int)", "", "ALTER TABLE public.@ ADD COLUMN row_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY;"},
 		{table + "; ALTER TABLE @ REPLICA IDENTITY NOTHING", "", "ALTER TABLE public.@ REPLICA IDENTITY DEFAULT;"},
@@ -36,7 +40,7 @@ func TestSetUp_Refusals(t *testing.T) {
 		{table + "; ALTER TABLE @ ADD n int NOT NULL; CREATE UNIQUE INDEX @_n ON @ (n); ALTER TABLE @ REPLICA IDENTITY USING INDEX @_n", "", "ALTER TABLE public.@ REPLICA IDENTITY FULL;"},
 		{"CREATE UNLOGGED TABLE @ (id int PRIMARY KEY)", "", "ALTER TABLE public.@ SET LOGGED;"},
 		{foreign + "CREATE PUBLICATION # FOR TABLE @", "", `GRANT SELECT ON public.@ TO "app";`},
-		{foreign + "GRANT SELECT ON @ TO app", "", `CREATE PUBLICATION "#" FOR TABLE public.@ WITH (publish = 'insert, update, delete, truncate', publish_via_partition_root = true);`},
+		{foreign + "GRANT SELECT ON @ TO app", "", `CREATE PUBLICATION "#" FOR TABLE public.@ WITH (` + options + ");"},
 		{table + "; CREATE PUBLICATION @", "publication.name=@", `ALTER PUBLICATION "@" ADD TABLE public.@;`},
 		{table + "; CREATE PUBLICATION @ FOR TABLE @ WITH (publish = 'insert')", "publication.name=@", `ALTER PUBLICATION "@" SET (publish = 'insert, update, delete, truncate', publish_via_partition_root = true);`},
 		{table, "slot.name=@", "SELECT pg_create_logical_replication_slot('@', 'pgoutput');"},

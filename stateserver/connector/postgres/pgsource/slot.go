@@ -18,6 +18,8 @@ import (
 type slot struct {
 	// Exists is false if there is no slot. Fits is set if the slot decodes this database with pgoutput.
 	Exists, Fits, Invalidated bool
+	// Reason says why the slot was invalidated. It is empty before PostgreSQL 17.
+	Reason string
 	// Confirmed is 0 while the slot is being created.
 	Confirmed lsn
 	// Holder is the process that uses the slot, or 0. Ours is set if that process serves a reader of this source.
@@ -30,6 +32,7 @@ type slot struct {
 
 const slotQuery = `SELECT true AS exists, plugin = 'pgoutput' AND database = current_database() AS fits,
 	wal_status = 'lost' OR to_json(s) ->> 'invalidation_reason' IS NOT NULL AS invalidated, confirmed_flush_lsn AS confirmed, active_pid AS holder,
+	to_json(s) ->> 'invalidation_reason' AS reason,
 	EXISTS (SELECT FROM pg_stat_activity WHERE pid = active_pid AND application_name = $2) AS ours,
 	(pg_current_wal_lsn() - restart_lsn)::int8 AS retained, safe_wal_size AS safe
 FROM pg_replication_slots s WHERE slot_name = $1`
@@ -96,8 +99,8 @@ func (c *config) createSlot(ctx context.Context, db *session, version int, forme
 	}
 	err := db.get(ctx, &done, sql, c.name)
 	if hasCode(err, limitExceeded) {
-		return former, needsUser("all replication slots of %s are in use; drop one that pg_replication_slots lists and nobody needs, or raise the limit with "+
-			"ALTER SYSTEM SET max_replication_slots = NUMBER; and restart the server", c.database.Place())
+		return former, needsUser("all replication slots of %s are in use; drop one that pg_replication_slots lists and nobody needs, or raise the limit: "+
+			"%s and restart the server", c.database.Place(), howToSet("max_replication_slots", "NUMBER"))
 	}
 	if err != nil {
 		return former, err
@@ -144,6 +147,8 @@ func (r *reader) slotGap(s slot) *gap {
 	switch {
 	case !s.Exists || !s.Fits:
 		return gapOf(gapSlotMissing, "the replication slot %s is missing: it was dropped, or did not survive a failover", r.slot())
+	case s.Reason == "idle_timeout":
+		return gapOf(gapSlotInvalidated, "the server has invalidated the replication slot %s, because it was unused for longer than idle_replication_slot_timeout", r.slot())
 	case s.Invalidated:
 		return gapOf(gapSlotInvalidated, "the server has invalidated the replication slot %s, probably because it retained more than max_slot_wal_keep_size", r.slot())
 	case s.Confirmed > r.state.At.Next:

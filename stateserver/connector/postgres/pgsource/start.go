@@ -283,7 +283,7 @@ func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, s slot)
 		}
 		return 0
 	}
-	if r.stream, err = r.startStream(ctx, replication, max(at.Last.Commit, s.Confirmed), s.Confirmed, committed); err != nil {
+	if r.stream, err = r.startStream(ctx, replication, max(at.Last.Commit, s.Confirmed), s.Confirmed, committed, r.watch(r.db)); err != nil {
 		return err
 	}
 	if s, err = r.readSlot(ctx, r.db); err != nil { // now that nobody else can move it
@@ -331,7 +331,7 @@ func (r *reader) warn(s server) {
 	}
 	if s.Unlimited {
 		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s keeps the write-ahead log without a limit, and can fill the "+
-			"database's disk; set one, for example with: ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf();", r.slot()))
+			"database's disk; %s SELECT pg_reload_conf();", r.slot(), howToSet("max_slot_wal_keep_size", "'50GB'")))
 	}
 	if strings.Contains(s.Standbys, "*") {
 		r.noticeOnce("synchronous-source", "synchronous_standby_names has *, so the server may make commits wait for this job's checkpoints; name the standbys instead")

@@ -21,6 +21,9 @@ const (
 	statusEvery = 500 * time.Millisecond
 	// silenceLimit is how long the source listens in vain before it gives a connection up.
 	silenceLimit = 2 * time.Minute
+	// largestChange bounds a message of the slot. It is far above the size of a record, because the message also has the columns that
+	// the source leaves out (P9).
+	largestChange = 256 << 20
 	// streamBuffer is the size of the buffer for messages. gatherPause lets that buffer fill.
 	streamBuffer, gatherPause = 256 << 10, time.Millisecond
 )
@@ -32,6 +35,7 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 		return nil, err
 	}
 	pc.RuntimeParams["replication"], pc.ValidateConnect = "database", nil
+	pc.MaxProtocolMessageBodyLen = largestChange
 	pc.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := c.env.Dial(ctx, network, address)
 		if err != nil {
@@ -43,8 +47,19 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 	if hasCode(err, noPrivilege) {
 		return nil, needsUser("the user may not read the write-ahead log; as a superuser, run: ALTER ROLE %s REPLICATION; or on Amazon RDS: GRANT rds_replication TO %[1]s;", c.user())
 	}
-	return pg, err
+	if err != nil {
+		return nil, err
+	}
+	if err := (&session{pg}).exec(ctx, limitTimeout); err != nil {
+		hangUp(pg)
+		return nil, err
+	}
+	return pg, nil
 }
+
+// limitTimeout keeps the connection's wal_sender_timeout at a minute or below. While the server skips a large transaction, it answers
+// only after half of that time, which must be less than silenceLimit.
+const limitTimeout = `SELECT set_config(name, least(nullif(setting::int, 0), 60000)::text, false) FROM pg_settings WHERE name = 'wal_sender_timeout'`
 
 // bufferedConn reads a socket through a buffer. It lies below TLS, which returns each small record by itself.
 type bufferedConn struct {
@@ -81,11 +96,13 @@ type stream struct {
 	silence time.Duration
 	// `committed` returns the position up to which the slot may be confirmed.
 	committed func() lsn
+	// `abandoned` reports whether the server has ended the reader's connection for queries.
+	abandoned func() bool
 	stop      chan struct{}
 }
 
 // startStream asks for the changes of the transactions that commit at `from` or later.
-func (c *config) startStream(ctx context.Context, pg *pgconn.PgConn, from, confirmed lsn, committed func() lsn) (*stream, error) {
+func (c *config) startStream(ctx context.Context, pg *pgconn.PgConn, from, confirmed lsn, committed func() lsn, abandoned func() bool) (*stream, error) {
 	names := "publication_names '" + strings.ReplaceAll(quote(c.publication()), "'", "''") + "'"
 	options := pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", names}}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
@@ -93,17 +110,23 @@ func (c *config) startStream(ctx context.Context, pg *pgconn.PgConn, from, confi
 	if err := pglogrepl.StartReplication(ctx, pg, quote(c.slot()), pglogrepl.LSN(from), options); err != nil {
 		return nil, err
 	}
-	s := &stream{pg: pg, received: confirmed, confirmed: confirmed, committed: committed, stop: make(chan struct{})}
+	s := &stream{pg: pg, received: confirmed, confirmed: confirmed, committed: committed, abandoned: abandoned, stop: make(chan struct{})}
 	go s.keepAlive()
 	return s, nil
 }
 
+// keepAlive sends the status until the stream is closed. A server that shuts down ends all other connections, and then waits until
+// the slot is confirmed to the end of the log, which a stalled job never does. So keepAlive hangs up then (P5).
 func (s *stream) keepAlive() {
 	tick := time.NewTicker(statusEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
+			if s.abandoned() {
+				s.hangUp()
+				return
+			}
 			_ = s.ask() // the next receive finds a broken connection
 		case <-s.stop:
 			return
@@ -208,9 +231,13 @@ func (s *stream) keptAlive(data []byte, l listener) error {
 	return l.reached(lsn(k.ServerWALEnd))
 }
 
-// close confirms the slot a last time, and ends the connection.
 func (s *stream) close() {
 	close(s.stop)
+	s.hangUp()
+}
+
+// hangUp confirms the slot a last time, and ends the connection.
+func (s *stream) hangUp() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_ = s.sendStatus(false) // the successor confirms the slot too

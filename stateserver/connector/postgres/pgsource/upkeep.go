@@ -64,7 +64,7 @@ func (c *config) release(ctx context.Context) error {
 			return err
 		}
 	}
-	err = db.get(ctx, &found, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AS owned FROM pg_publication WHERE pubname = $1", c.name)
+	err = db.get(ctx, &found, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AND "+mayWrite+" AS owned FROM pg_publication WHERE pubname = $1", c.name)
 	if err != nil || !found.Owned || c.Publication == c.name {
 		return err
 	}

@@ -95,7 +95,31 @@ func (s *Server) Kill() {
 	s.process = nil
 }
 
-// Restart starts a server that was killed, with any further settings, and waits until it has recovered.
+// ShutDown asks for a fast shutdown, and waits until the server has ended. It calls `meanwhile` again and again.
+func (s *Server) ShutDown(t testing.TB, meanwhile func()) {
+	t.Helper()
+	require.NoError(t, s.process.Signal(syscall.SIGINT))
+	await.Until(t, await.Patience(), "PostgreSQL to shut down", func() bool {
+		meanwhile()
+		select {
+		case <-s.process.Done():
+			return true
+		default:
+			return false
+		}
+	}, s.Log)
+	s.process = nil
+}
+
+// Version returns the server's major version.
+func (s *Server) Version(t testing.TB) int {
+	t.Helper()
+	version, err := strconv.Atoi(s.Query(t, "SELECT current_setting('server_version_num')::int / 10000")[0])
+	require.NoError(t, err)
+	return version
+}
+
+// Restart starts a server that was killed or shut down, with any further settings, and waits until it has recovered.
 func (s *Server) Restart(settings ...string) {
 	s.t.Helper()
 	s.settings = append(s.settings, settings...)

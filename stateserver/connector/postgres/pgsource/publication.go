@@ -1,0 +1,192 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// publication is what the catalog says about the source's publication.
+type publication struct {
+	// Version changes when the publication is created again, or its options change. It is empty if there is no publication.
+	Version           string
+	Complete, ViaRoot bool
+	// Owned is set if the user may alter the publication. Shared is set if it has other tables than those of the source.
+	Owned, Shared bool
+	// LacksGenerated is set if the server could publish stored generated columns, and does not.
+	LacksGenerated bool
+	// Members has an entry for each of the source's tables that is published.
+	Members map[uint32]member
+}
+
+type member struct {
+	// Version changes when the table is added again.
+	Version string
+	// Filtered is set if only some rows are published. Columns has the numbers of the published columns, or is nil for all.
+	Filtered bool
+	Columns  []int
+}
+
+// publicationQuery reads newer columns through JSON, and finds the entries for schemas through pg_depend, because older servers lack them.
+// A comment that was written together with the options can hold the version.
+const publicationQuery = `SELECT coalesce((SELECT substring(description FROM '^` + sameVersion + `([0-9/]+)$') FROM pg_description d
+		WHERE objoid = p.oid AND classoid = 'pg_publication'::regclass AND d.xmin = p.xmin), format('%s/%s', p.oid, p.xmin)) AS version,
+	pubinsert AND pubupdate AND pubdelete AND pubtruncate AS complete, to_json(p) ->> 'pubgencols' = 'n' AS lacksgenerated,
+	pubviaroot AS viaroot, pg_has_role(pubowner, 'USAGE') AND ` + mayWrite + ` AS owned,
+	puballtables OR EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) WHERE relid <> ALL ($2::oid[])) AS shared,
+	(SELECT json_object_agg(c.oid, json_build_object(
+		'version', (SELECT string_agg(d.objid::text, ',' ORDER BY d.objid) FROM pg_depend d JOIN pg_depend e USING (classid, objid)
+			WHERE d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid AND e.refobjsubid = 0 AND e.refobjid IN (c.oid, c.relnamespace)),
+		'filtered', EXISTS (SELECT FROM pg_publication_rel r WHERE prpubid = p.oid AND prrelid = c.oid AND to_json(r) ->> 'prqual' IS NOT NULL),
+		'columns', (SELECT json_agg(n::int) FROM pg_publication_rel r, json_array_elements_text((to_json(r) ->> 'prattrs')::json) n
+			WHERE prpubid = p.oid AND prrelid = c.oid)))
+	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ($2::oid[])
+		AND (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = p.pubname)) AS members
+FROM pg_publication p WHERE pubname = $1`
+
+// sameVersion begins the comment of a publication whose options have changed without a gap.
+const sameVersion = "Holdfast continues the version "
+
+func (c *config) readPublication(ctx context.Context, db *session, tables []*table) (p publication, _ error) {
+	var oids []string
+	for _, t := range tables {
+		oids = append(oids, fmt.Sprint(t.OID))
+	}
+	err := db.get(ctx, &p, publicationQuery, c.publication(), "{"+strings.Join(oids, ",")+"}")
+	if errors.Is(err, errNoRow) {
+		return p, nil
+	}
+	return p, err
+}
+
+// checkMember refuses a publication that leaves out rows of a table, or columns that the job may need.
+func (c *config) checkMember(t *table, m member) error {
+	name := quote(c.publication())
+	all := fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s; ALTER PUBLICATION %[1]s ADD TABLE %[2]s;", name, t.Name)
+	switch {
+	case m.Filtered:
+		return needsUser("the publication %s has only some rows of %s; filter them in the program, and run: %s", name, t.Name, all)
+	case m.Columns == nil:
+		return nil
+	case c.fields == nil:
+		return needsUser("the publication %s has only some columns of %s; give the program's rows a type with those columns, or run: %s", name, t.Name, all)
+	}
+	for _, col := range t.Columns {
+		if c.reads(t, col.Name) && !slices.Contains(m.Columns, col.Number) {
+			return needsUser("the publication %s lacks the column %q of %s, which the job reads; to publish all columns, run: %s", name, col.Name, t.Name, all)
+		}
+	}
+	return nil
+}
+
+const withGenerated = "publish_generated_columns = stored"
+
+// breaksUpdates reports whether the server refuses the updates of a table while the table is in the publication. From PostgreSQL 18 on,
+// a publication must have the generated columns of the replica identity.
+func (p publication) breaksUpdates(tables []*table) bool {
+	return p.LacksGenerated && slices.ContainsFunc(tables, func(t *table) bool { return p.Members[t.OID].Columns == nil && t.identifiedByGenerated() })
+}
+
+// planPublication returns the statements that make the publication fit, or an error with those statements if the source may not run
+// them.
+func (c *config) planPublication(ctx context.Context, db *session, s server, tables []*table) (statements string, _ error) {
+	p, err := c.readPublication(ctx, db, tables)
+	if err != nil {
+		return "", err
+	}
+	name, may := quote(c.publication()), c.Publication == "" && (p.Owned || p.Version == "" && s.MayCreate)
+	const options = "publish = 'insert, update, delete, truncate', publish_via_partition_root = true"
+	var missing []string
+	for _, t := range tables {
+		m, published := p.Members[t.OID]
+		if err := c.checkMember(t, m); err != nil {
+			return "", err
+		}
+		if !published {
+			missing, may = append(missing, t.Name), may && t.Owned
+		}
+	}
+	list := strings.Join(missing, ", ")
+	switch {
+	case p.Version == "" && s.Version >= withGeneratedIdentity: // the application may add a generated column at any time
+		statements = fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH (%s, %s);", name, list, options, withGenerated)
+	case p.Version == "":
+		statements = fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH (%s);", name, list, options)
+	case !p.Complete && p.Shared && c.Publication != "": // the other tables may have no replica identity
+		return "", needsUser("the publication %s lacks some kinds of changes, and adding them could make the updates of its other tables fail; "+
+			"name another publication, or remove the property publication.name", name)
+	default:
+		var steps []string
+		fits := p.Complete && (p.ViaRoot || !slices.ContainsFunc(tables, (*table).partitioned))
+		if p.breaksUpdates(tables) {
+			steps = append(steps, fmt.Sprintf("ALTER PUBLICATION %s SET (%s);", name, withGenerated))
+			if fits && may { // no change was missed, so no reader may take this for a gap
+				steps = append(steps, fmt.Sprintf("COMMENT ON PUBLICATION %s IS '%s';", name, sameVersion+p.Version))
+			}
+		}
+		if !fits {
+			steps = append(steps, fmt.Sprintf("ALTER PUBLICATION %s SET (%s);", name, options))
+		}
+		if missing != nil {
+			steps = append(steps, fmt.Sprintf("ALTER PUBLICATION %s ADD TABLE %s;", name, list))
+		}
+		statements = strings.Join(steps, " ")
+	}
+	if statements != "" && !may {
+		return "", needsUser("the source needs a publication with all changes of its tables, and may not set that up itself; have the owner of "+
+			"the tables run this, with the privilege CREATE on the database %s: %s", s.DatabaseName, statements)
+	}
+	return statements, nil
+}
+
+// `briefly` begins statements that lock tables. While they wait for one table, they hold the others, and the application's changes of
+// the schema would wait behind them. The limit is above the default deadlock_timeout, after which an autovacuum gives way.
+const briefly = "SET LOCAL lock_timeout = '2s'; "
+
+// ensurePublication creates or completes the source's own publication, and returns the publication's state afterwards.
+func (c *config) ensurePublication(ctx context.Context, db *session, s server, tables []*table) (publication, error) {
+	for range 3 { // the statements, those after a race with a zombie, and a last look
+		statements, err := c.planPublication(ctx, db, s, tables)
+		if err != nil {
+			return publication{}, err
+		}
+		if statements == "" {
+			return c.readPublication(ctx, db, tables)
+		}
+		if err := db.exec(ctx, briefly+statements); err != nil && !hasCode(err, duplicateObject, uniqueViolation) { // a zombie was faster
+			return publication{}, err
+		}
+	}
+	return publication{}, needsUser("the publication %s does not list all tables of the source; if one is a partition of a published table, name that table instead",
+		quote(c.publication()))
+}
+
+// `unpublishable` is the refusal of a table whose updates fail for as long as the table is published.
+type unpublishable struct {
+	error
+	table *table
+}
+
+func (e unpublishable) Unwrap() error { return e.error }
+
+// `withdraw` takes a table that has become unpublishable out of the source's own publication, because the application's updates matter
+// more than a gap (P5). It returns the refusal, unless the attempt must be repeated.
+func (c *config) withdraw(ctx context.Context, db *session, refusal unpublishable) error {
+	if err := db.exec(ctx, "ROLLBACK"); err != nil { // a chunk's transaction is read-only
+		return err
+	}
+	p, err := c.readPublication(ctx, db, []*table{refusal.table})
+	if err != nil {
+		return err
+	}
+	if _, published := p.Members[refusal.table.OID]; !published || !p.Owned || c.Publication != "" {
+		return refusal
+	}
+	err = db.exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", quote(c.name), refusal.table.Name))
+	if err != nil && !mayLast(err) {
+		return err
+	}
+	return refusal
+}
