@@ -49,7 +49,7 @@ func TestNext_CommandWaitsForTheVersion(t *testing.T) {
 	l := coordinator.NewLog(t)
 	l.Must(coordinator.SetVersion(6))
 	d := driver.New(driver.DefaultConfig(), second(0))
-	if cmds := d.Step(second(1), l.M); len(cmds) != 0 {
+	if cmds := d.Step(second(1), l.M.View); len(cmds) != 0 {
 		t.Fatalf("before its version the driver proposes %v", cmds)
 	}
 	e := coordinator.Admit(leadership(1), 6)
@@ -61,13 +61,13 @@ func TestNext_CommandWaitsForTheVersion(t *testing.T) {
 		t.Error("it was applied before its version")
 	}
 	l.Must(coordinator.SetVersion(coordinator.LeadershipsVersion))
-	cmds := d.Step(second(2), l.M)
+	cmds := d.Step(second(2), l.M.View)
 	if len(cmds) != 1 || coordinator.Admit(cmds[0], coordinator.LeadershipsVersion) != nil {
 		t.Fatalf("at its version the driver proposes %v", cmds)
 	}
 	l.Must(cmds[0])
 	l.Must(cmds[0]) // invariant 6
-	if l.M.Leaderships() != 1 || len(d.Step(second(3), l.M)) != 0 {
+	if l.M.Leaderships() != 1 || len(d.Step(second(3), l.M.View)) != 0 {
 		t.Errorf("%d leaderships after one", l.M.Leaderships())
 	}
 	back, err := coordinator.RestoreMachine(l.Keyed, l.M.Records())

@@ -21,7 +21,7 @@ func TestConfig_NextMaxClusterVersion(t *testing.T) {
 			t.Errorf("max-cluster-version %d: %v, want %v", key, got, want)
 		}
 		err := c.explain(fmt.Errorf("start: %w", raftstore.ErrClusterVersion))
-		if named := strings.HasPrefix(err.Error(), "max-cluster-version is 1, remove it"); named != (key == 1) {
+		if named := strings.HasPrefix(err.Error(), "max-cluster-version is set to"); named != (key == 1 || key == 2) {
 			t.Errorf("max-cluster-version %d: %v", key, err)
 		}
 	}
