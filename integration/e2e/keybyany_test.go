@@ -252,12 +252,13 @@ func TestKeyByAny_CheckpointsDisabled(t *testing.T) {
 func TestKeyByAny_AtLeastOnce(t *testing.T) {
 	k := startKeyedAny(t, "any-at-least-once", "-checkpoint-enable", "-checkpoint-mode", "AT_LEAST_ONCE", "-checkpoint-interval", "1h", "-auto-offset-reset", "earliest")
 	k.waitPrinted(k.produce()...)
-	if _, err := k.c.Trigger(k.job, harness.RandomName("trigger")); err != nil {
-		t.Fatal(err)
-	}
-	k.c.WaitCheckpoint(k.job, 0)
 	var all []string
 	for _, kill := range k.roles() {
+		// A job is suspended if three of its hosts die without a checkpoint in between.
+		before := k.c.Completed(k.job)
+		_, err := k.c.Trigger(k.job, harness.RandomName("trigger"))
+		require.NoError(t, err)
+		k.c.WaitCheckpoint(k.job, before)
 		values := k.produce()
 		k.waitPrinted(values...)
 		kill(func() { all = append(all, k.produce()...) })
