@@ -35,7 +35,8 @@ func kills(t *testing.T, fromFiles bool) {
 		if fromFiles {
 			args = append(args, "-files="+dir)
 		}
-		return harness.StartProgram(t, harness.Binary(t, harness.SourcesOperator), args, c.Addresses())
+		// Reading a checkpoint takes longer than their interval, and the checkpoint must stay meanwhile.
+		return harness.StartProgram(t, harness.Binary(t, harness.SourcesOperator), args, c.Addresses(), "HOLDFAST_EXECUTION_CHECKPOINTING_NUM_RETAINED=100")
 	}
 	var got map[string]int64
 	awaitRows := func(n int) {
