@@ -12,8 +12,8 @@ MAKEFLAGS += --no-print-directory
 # releases: with cgo, Pebble allocates and compresses differently.
 export CGO_ENABLED = 0
 export GOFLAGS := $(sort $(shell go env GOFLAGS 2>/dev/null) -trimpath)
-# The compiler spends a third of its time on collecting its own garbage, if it is let.
-COMPILE := GOGC=off GOMEMLIMIT=1GiB go
+# The compiler spends a third of its time on collecting its own garbage, if it is let. The tests of clients/go need more than 1 GiB.
+COMPILE := GOGC=off GOMEMLIMIT=3GiB go
 BUILD := $(COMPILE) build -ldflags='-s -w'
 # Container images often set this. Each Python program of a test would then compile the client again, which doubles its time to start.
 unexport PYTHONDONTWRITEBYTECODE
