@@ -29,9 +29,9 @@ const librdkafka = "clients/go/kafka/librdkafka"
 var groups = slices.Concat(manualGroups, releaseGroups, quickGroups, commitGroups, rotationGroups)
 
 var quickGroups = []group{
-	{name: "generated", tier: quick, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
+	{name: "generated", tier: quick, packages: list("integration/generated"), tests: "^TestGenerated_", needs: slices.Concat(list("postgres", "formats"), clients)},
 	{
-		name: "compat", tier: quick, packages: list("compat/stores"), tests: "^Test(Connectors|Pending|Stores|Contexts|Defaults)($|_Are)", lock: "compat",
+		name: "compat", tier: quick, packages: list("compat/stores"), tests: "^Test(Connectors|Stores|Contexts)($|_Are)", lock: "compat",
 		needs: slices.Concat(list("programs", "postgres"), clients),
 	},
 	{name: "compat", tier: quick, packages: list("compat/api", "compat/programs"), needs: list("programs", "python")},
@@ -52,9 +52,13 @@ var quickGroups = []group{
 
 var commitGroups = []group{
 	{name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade", needs: slices.Concat(list("programs", "last release", "postgres"), clients)},
+	{name: "generated", tier: everyCommit, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
+	{name: "compat", tier: everyCommit, packages: list("compat/stores"), tests: "^TestPending$", lock: "compat", needs: slices.Concat(list("programs"), clients)},
 	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/protocol"), subtests: list("go", "python"), flags: list("-parallel=4"), needs: list("python"), env: list("HOLDFAST_CONFORMANCE=go,python")},
 	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/simple"), subtests: list("java", "typescript"), flags: list("-parallel=4"), needs: list("java", "typescript"), env: list("HOLDFAST_CONFORMANCE=java,typescript")},
 	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/semantics"), subtests: list("go", "python", "java", "typescript", "go-on-nodes", "python-on-nodes"), needs: cluster},
+	// The manual's commands also run in the rotation, whatever has changed.
+	{name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_CommandsWork$", variant: true, needs: cluster, inputs: list("README.md", "docs", "cmd", "integration/e2e/testdata")},
 	{name: "python", tier: everyCommit, command: "make -C clients/python test", needs: list("python"), inputs: clientInputs},
 	{name: "java", tier: everyCommit, command: "make -C clients/java test", needs: list("java"), inputs: clientInputs},
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
