@@ -110,8 +110,12 @@ test: needs-test ## the tests that find most, with one real Kafka; TEST_ARGS=-co
 verify: needs-test ## what CI runs: also linters, models, the clients, the rolling upgrade, and an eighth of the rest
 	$(call suite,verify)
 
+.PHONY: test-changed
+test-changed: needs-test ## what your changes are most likely to break, and new and changed tests again under load
+	$(call suite,changed)
+
 .PHONY: test-all
-test-all: needs-test ## the same with all of the rest
+test-all: needs-test ## verify with all of the rest
 	$(call suite,test-all)
 
 # Groups, as in: make release-check PARTS='chaos matrix'

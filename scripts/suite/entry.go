@@ -103,7 +103,7 @@ func (e entry) narrow(keep func(goTest) bool) []entry {
 			one := e
 			one.test = t.name
 			one.covers = []goTest{t}
-			one.seconds = e.seconds / float64(len(e.covers))
+			one.seconds = max(e.seconds/float64(len(e.covers)), usualSeconds)
 			entries = append(entries, one)
 		}
 	}

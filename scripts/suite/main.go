@@ -1,7 +1,7 @@
 // Command suite runs the project's tests and checks: it chooses them, does their set-up once, runs them side by side, and ends with one
 // summary. The Makefile calls it from the top of the repository. DESIGN.md has the reasons.
 //
-//	suite [flags] test|verify|test-all|release-check|GROUP... [-- flags of go test]
+//	suite [flags] test|verify|test-all|release-check|changed|GROUP... [-- flags of go test]
 package main
 
 import (

@@ -18,7 +18,8 @@ var lastTiers = map[string]tier{"test": quick, "verify": everyCommit, "test-all"
 
 // plan returns the jobs that the options ask for.
 func plan(all []entry, o options) ([]*job, error) {
-	chosen, err := named(all, o.names)
+	names := slices.DeleteFunc(slices.Clone(o.names), func(name string) bool { return name == "changed" })
+	chosen, err := named(all, names)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +27,7 @@ func plan(all []entry, o options) ([]*job, error) {
 		chosen = filter(chosen, func(e entry) bool { return e.group.tier != rotation || e.part() == o.part })
 	}
 	var repeated []entry
-	if slices.Contains(o.names, "verify") {
+	if slices.Contains(o.names, "verify") || slices.Contains(o.names, "changed") {
 		var more []entry
 		more, repeated, err = sampleOfCommit(all, o)
 		if err != nil {
@@ -35,7 +36,7 @@ func plan(all []entry, o options) ([]*job, error) {
 		chosen = append(chosen, more...)
 	}
 	chosen = o.testFlags.apply(withoutShortRuns(chosen))
-	if len(chosen) == 0 {
+	if len(chosen)+len(repeated) == 0 {
 		return nil, errors.New("no test matches")
 	}
 	return slices.Concat(jobsOf(chosen, false), jobsOf(repeated, true)), nil
@@ -51,7 +52,7 @@ func named(all []entry, names []string) ([]entry, error) {
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(e entry) bool { return has(name, e) }) {
-			return nil, fmt.Errorf("%q is neither test, verify, test-all, release-check, rotation, nor a group of scripts/suite/groups.go", name)
+			return nil, fmt.Errorf("%q is neither test, verify, test-all, release-check, rotation, changed, nor a group of scripts/suite/groups.go", name)
 		}
 	}
 	return filter(all, func(e entry) bool {
@@ -69,7 +70,7 @@ func withoutShortRuns(entries []entry) []entry {
 	})
 }
 
-// sampleOfCommit returns what verify takes from the rotation, and the tests that it repeats under load.
+// sampleOfCommit returns what verify or changed takes from the rotation, and the tests that they repeat under load.
 func sampleOfCommit(all []entry, o options) (chosen, repeated []entry, err error) {
 	number, err := commitNumber()
 	if err != nil {
@@ -91,12 +92,14 @@ func sampleOfCommit(all []entry, o options) (chosen, repeated []entry, err error
 		return nil, nil, err
 	}
 	part := cmp.Or(o.part, partOfCommit(number))
-	chosen = sample(all, changed, graph, part)
-	repeated, left := changedTests(all, changed)
-	fmt.Printf("Part %d of %d, and what has changed since %.8s. To repeat the choice: make verify SUITE_FLAGS='-part %d -base %.8s'\n", part, parts, base, part, base)
-	if left > 0 {
-		fmt.Printf("%d new or changed tests are repeated under load, and %d more do not fit.\n", len(repeated), left)
+	if slices.Contains(o.names, "verify") {
+		fmt.Printf("Part %d of %d. To repeat the choice: make verify SUITE_FLAGS='-part %d -base %.8s'\n", part, parts, part, base)
+		chosen = sample(all, changed, graph, part)
+	} else {
+		chosen = mostAffected(filter(all, func(e entry) bool { return e.group.tier == rotation }), changed, graph, part, affectedSeconds)
 	}
+	repeated, left := changedTests(all, changed)
+	fmt.Printf("Since %.8s, %d tests are new or have changed. %d of them are repeated under load.\n", base, len(repeated)+left, len(repeated))
 	return chosen, repeated, nil
 }
 
