@@ -53,7 +53,7 @@ type group struct {
 	inputs []string
 
 	// packages are directories. One that ends with /... includes those below it.
-	packages []string
+	packages, except []string
 	// tests is a regular expression for the names of top-level tests. By default all of them match.
 	tests string
 	// subtests splits each test into entries, one for each of these subtests.
@@ -70,7 +70,7 @@ type group struct {
 
 func (g *group) has(t goTest) bool {
 	inside := func(pattern string) bool { return matchesDir(pattern, t.dir) }
-	if !slices.ContainsFunc(g.packages, inside) {
+	if !slices.ContainsFunc(g.packages, inside) || slices.ContainsFunc(g.except, inside) {
 		return false
 	}
 	if g.tests != "" && !regexp.MustCompile(g.tests).MatchString(t.name) {

@@ -18,6 +18,8 @@ var (
 	// oracles are the parts of scenarios that have unit tests of their own.
 	oracles = list("integration/chaos", "integration/eventtime", "integration/history", "integration/nexmark/...",
 		"integration/generated/reference", "integration/e2e/connectors/ledger")
+	// postgresPackages start so many servers that they take a third of the time of all unit tests.
+	postgresPackages = list("stateserver/connector/postgres/...")
 	// concurrentPackages run under the race detector.
 	concurrentPackages = list("internal/engine/slot", "stateserver/stream", "stateserver/exchange", "raftstore")
 )
@@ -29,13 +31,19 @@ const librdkafka = "clients/go/kafka/librdkafka"
 var groups = slices.Concat(manualGroups, releaseGroups, quickGroups, commitGroups, rotationGroups)
 
 var quickGroups = []group{
-	{name: "generated", tier: quick, packages: list("integration/generated"), tests: "^TestGenerated_", needs: slices.Concat(list("postgres", "formats"), clients)},
+	{
+		name: "generated", tier: quick, packages: list("integration/generated"), tests: "^TestGenerated_",
+		needs: slices.Concat(list("postgres", "formats"), clients),
+	},
 	{
 		name: "compat", tier: quick, packages: list("compat/stores"), tests: "^Test(Connectors|Stores|Contexts)($|_Are)", lock: "compat",
 		needs: slices.Concat(list("programs", "postgres"), clients),
 	},
 	{name: "compat", tier: quick, packages: list("compat/api", "compat/programs"), needs: list("programs", "python")},
-	{name: "compat-python", tier: quick, command: "PYTHONPATH=clients/python build/venv-python/bin/python -m pytest -q -p no:cacheprovider compat", needs: list("python")},
+	{
+		name: "compat-python", tier: quick,
+		command: "PYTHONPATH=clients/python build/venv-python/bin/python -m pytest -q -p no:cacheprovider compat", needs: list("python"),
+	},
 	// Of each kind of failure and of each part, the scenario that finds most.
 	{
 		name: "e2e", tier: quick, packages: list("integration/e2e"), needs: list("programs", "kafka", "python"), env: list("HOLDFAST_TEST_KILLS=1"),
@@ -47,57 +55,124 @@ var quickGroups = []group{
 			"OperatorStates_Memory|Sink_ExactlyOnce|StopWithSavepoint_Filesystem|Membership_ReplaceNode|BadInput_Calls|TLS_LeaderKill|KeyBy_Counts|" +
 			"Shuffle_(BadGraphs|Completed)|Files_(ASecondRun|DeadLetters|Watched)|K18|Postgres_Outage)",
 	},
-	{name: "unit", tier: quick, packages: slices.Concat(unitPackages, oracles), whole: true, flags: list("-short", "-parallel=4"), variant: true, needs: list("postgres", "formats")},
+	{
+		name: "unit", tier: quick, packages: slices.Concat(unitPackages, oracles), except: postgresPackages, whole: true, variant: true,
+		flags: list("-short", "-parallel=4"), needs: list("postgres", "formats"),
+	},
 }
 
 var commitGroups = []group{
-	{name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade", needs: slices.Concat(list("programs", "last release", "postgres"), clients)},
-	{name: "generated", tier: everyCommit, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
-	{name: "compat", tier: everyCommit, packages: list("compat/stores"), tests: "^TestPending$", lock: "compat", needs: slices.Concat(list("programs"), clients)},
-	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/protocol"), subtests: list("go", "python"), flags: list("-parallel=4"), needs: list("python"), env: list("HOLDFAST_CONFORMANCE=go,python")},
-	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/simple"), subtests: list("java", "typescript"), flags: list("-parallel=4"), needs: list("java", "typescript"), env: list("HOLDFAST_CONFORMANCE=java,typescript")},
-	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/semantics"), subtests: list("go", "python", "java", "typescript", "go-on-nodes", "python-on-nodes"), needs: cluster},
+	{
+		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
+		needs: slices.Concat(list("programs", "last release", "postgres"), clients),
+	},
+	{
+		name: "generated", tier: everyCommit, packages: list("integration/generated"),
+		needs: slices.Concat(list("postgres", "formats"), clients),
+	},
+	{
+		name: "compat", tier: everyCommit, packages: list("compat/stores"), tests: "^TestPending$", lock: "compat",
+		needs: slices.Concat(list("programs"), clients),
+	},
+	{
+		name: "unit", tier: everyCommit, packages: postgresPackages, whole: true, variant: true, flags: list("-short", "-parallel=4"),
+		needs: list("postgres"),
+	},
+	{
+		name: "conformance", tier: everyCommit, packages: list("clients/conformance/protocol"), subtests: list("go", "python"),
+		flags: list("-parallel=4"), needs: list("python"), env: list("HOLDFAST_CONFORMANCE=go,python"),
+	},
+	{
+		name: "conformance", tier: everyCommit, packages: list("clients/conformance/simple"), subtests: list("java", "typescript"),
+		flags: list("-parallel=4"), needs: list("java", "typescript"), env: list("HOLDFAST_CONFORMANCE=java,typescript"),
+	},
+	{
+		name: "conformance", tier: everyCommit, packages: list("clients/conformance/semantics"),
+		subtests: list("go", "python", "java", "typescript", "go-on-nodes", "python-on-nodes"), needs: cluster,
+	},
 	// The manual's commands also run in the rotation, whatever has changed.
-	{name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_CommandsWork$", variant: true, needs: cluster, inputs: list("README.md", "docs", "cmd", "integration/e2e/testdata")},
+	{
+		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_CommandsWork$", variant: true,
+		needs: cluster, inputs: list("README.md", "docs", "cmd", "integration/e2e/testdata"),
+	},
 	{name: "python", tier: everyCommit, command: "make -C clients/python test", needs: list("python"), inputs: clientInputs},
 	{name: "java", tier: everyCommit, command: "make -C clients/java test", needs: list("java"), inputs: clientInputs},
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
-	{name: "lint", tier: everyCommit, command: "make lint lint-packages", needs: list("compile", "linter"), inputs: list("."), limit: 30 * time.Minute},
-	{name: "protos", tier: everyCommit, command: "make check-proto proto-breaking", needs: list("buf"), inputs: list("proto", "stateserver/rest", "buf.yaml", "buf.gen.yaml", "tools", "scripts/proto.sh")},
-	{name: "lint-clients", tier: everyCommit, command: "make lint-python lint-typescript lint-java lint-examples", needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools")},
+	{
+		name: "lint", tier: everyCommit, command: "make lint lint-packages", needs: list("compile", "linter"), inputs: list("."),
+		limit: 30 * time.Minute,
+	},
+	{
+		name: "protos", tier: everyCommit, command: "make check-proto proto-breaking", needs: list("buf"),
+		inputs: list("proto", "stateserver/rest", "buf.yaml", "buf.gen.yaml", "tools", "scripts/proto.sh"),
+	},
+	{
+		name: "lint-clients", tier: everyCommit, command: "make lint-python lint-typescript lint-java lint-examples",
+		needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools"),
+	},
 	{name: "model", tier: everyCommit, command: "make model", inputs: list("docs/internals/model")},
 	{name: "site", tier: everyCommit, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
-	{name: "alerts", tier: everyCommit, command: "make check-alerts", inputs: list("docs/alerts.yaml", "stateserver/daemon/testdata", "scripts/promtool.sh")},
+	{
+		name: "alerts", tier: everyCommit, command: "make check-alerts",
+		inputs: list("docs/alerts.yaml", "stateserver/daemon/testdata", "scripts/promtool.sh"),
+	},
 }
 
 // clientInputs are what the own tests of the clients read. They start no node.
 var clientInputs = list("clients", "proto", "compat", "docs", "examples", "internal/rows", "README.md")
 
 var rotationGroups = []group{
-	{name: "compat", tier: rotation, packages: list("compat/stores"), lock: "compat", needs: slices.Concat(list("programs", "postgres"), clients)},
-	{name: "integration", tier: rotation, packages: list("integration", "integration/sources", "integration/sinks"), needs: list("postgres", "formats", "python")},
-	{name: "e2e", tier: rotation, part: 1, packages: list("integration/e2e/..."), tests: "RollingUpgrade|Downgrade|OldNodeJoins", needs: slices.Concat(cluster, list("next release"))},
-	{name: "e2e", tier: rotation, part: 2, packages: list("integration/e2e/storage", "integration/e2e/backends"), tests: "Storage_|_Matrix|S3|HDFS", needs: storages},
-	{name: "e2e", tier: rotation, part: 7, packages: list("integration/e2e", "integration/e2e/chaos"), tests: "CrashPoints|Expect_|_Zombies", needs: list("programs", "kafka")},
+	{
+		name: "compat", tier: rotation, packages: list("compat/stores"), lock: "compat",
+		needs: slices.Concat(list("programs", "postgres"), clients),
+	},
+	{
+		name: "integration", tier: rotation, packages: list("integration", "integration/sources", "integration/sinks"),
+		needs: list("postgres", "formats", "python"),
+	},
+	{
+		name: "e2e", tier: rotation, part: 1, packages: list("integration/e2e/..."), tests: "RollingUpgrade|Downgrade|OldNodeJoins",
+		needs: slices.Concat(cluster, list("next release")),
+	},
+	{
+		name: "e2e", tier: rotation, part: 2, packages: list("integration/e2e/storage", "integration/e2e/backends"),
+		tests: "Storage_|_Matrix|S3|HDFS", needs: storages,
+	},
+	{
+		name: "e2e", tier: rotation, part: 7, packages: list("integration/e2e", "integration/e2e/chaos"),
+		tests: "CrashPoints|Expect_|_Zombies", needs: list("programs", "kafka"),
+	},
 	{name: "e2e", tier: rotation, part: 3, packages: list("integration/e2e/console"), needs: slices.Concat(cluster, list("browser"))},
 	{name: "e2e", tier: rotation, packages: list("integration/e2e"), tests: "^TestProcess_Kills$", variant: true, needs: list("programs")},
 	{name: "examples", tier: rotation, packages: list("integration/e2e/cookbook"), needs: slices.Concat(cluster, list("recipes"))},
 	{name: "e2e", tier: rotation, packages: list("integration/e2e/..."), needs: cluster},
 
-	{name: "librdkafka", tier: rotation, part: 4, packages: list(librdkafka), whole: true, goTest: list("scripts/with-librdkafka.sh", "go", "test"), tags: list("cgo")},
+	{
+		name: "librdkafka", tier: rotation, part: 4, packages: list(librdkafka), whole: true,
+		goTest: list("scripts/with-librdkafka.sh", "go", "test"), tags: list("cgo"),
+	},
 	{
 		name: "librdkafka", tier: rotation, part: 4, packages: list("clients/go/kafka"), tests: "Source|Reader|Spec|Sink|Engine", variant: true,
 		goTest: list("scripts/with-librdkafka.sh", "go", "test"), env: list("HOLDFAST_KAFKA_ENGINE=librdkafka"), flags: list("-parallel=4"),
 	},
-	{name: "unit", tier: rotation, packages: slices.Concat(unitPackages, oracles), whole: true, flags: list("-parallel=4"), needs: list("postgres", "formats")},
+	{
+		name: "unit", tier: rotation, packages: slices.Concat(unitPackages, oracles), whole: true, flags: list("-parallel=4"),
+		needs: list("postgres", "formats"),
+	},
 	{name: "unit", tier: rotation, packages: list("internal/crashpoint"), tags: list("crashpoints")},
 	{name: "unit", tier: rotation, packages: list("stateserver/backend/rocksdb"), tags: list("largestate")},
-	{name: "next-version", tier: rotation, part: 1, packages: list("coordinator/...", "stateserver/daemon"), tags: list("next_version"), flags: nextVersion, needs: list("next release")},
+	{
+		name: "next-version", tier: rotation, part: 1, packages: list("coordinator/...", "stateserver/daemon"),
+		tags: list("next_version"), flags: nextVersion, needs: list("next release"),
+	},
 	{
 		name: "next-version", tier: rotation, part: 1, packages: list("coordinator/...", "raftstore", "stateserver/daemon"), tests: "Golden_[^W]|Version", variant: true,
 		flags: slices.Concat(list("-tags=next_version"), nextVersion), needs: list("next release"),
 	},
-	{name: "race", tier: rotation, part: 5, packages: concurrentPackages, whole: true, variant: true, flags: list("-race", "-short", "-parallel=4"), goTest: withCgo},
+	{
+		name: "race", tier: rotation, part: 5, packages: concurrentPackages, whole: true, variant: true,
+		flags: list("-race", "-short", "-parallel=4"), goTest: withCgo,
+	},
 	{name: "debezium", tier: rotation, part: 6, packages: list("integration/debezium"), needs: list("kafka", "postgres", "debezium")},
 	{name: "registry", tier: rotation, part: 7, packages: list("integration/apicurio"), needs: list("apicurio", "formats")},
 	{
@@ -116,38 +191,92 @@ var (
 const longRun = 4 * time.Hour
 
 var releaseGroups = []group{
-	{name: "chaos", tier: release, packages: list("integration/e2e/chaos"), tests: "^TestChaos$", needs: list("programs", "python"), limit: longRun},
-	{name: "crashpoints", tier: release, packages: list("integration/e2e/chaos"), tests: "^TestCrashPoints$", variant: true, needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_CRASHPOINTS=20"), limit: longRun},
-	{name: "releases", tier: release, packages: list("integration/e2e/chaos"), tests: "^TestReleases$", variant: true, needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_RELEASES=30", "HOLDFAST_TEST_OVERLAP=10s"), limit: longRun},
+	{
+		name: "chaos", tier: release, packages: list("integration/e2e/chaos"), tests: "^TestChaos$", needs: list("programs", "python"),
+		limit: longRun,
+	},
+	{
+		name: "crashpoints", tier: release, packages: list("integration/e2e/chaos"), tests: "^TestCrashPoints$", variant: true,
+		needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_CRASHPOINTS=20"), limit: longRun,
+	},
+	{
+		name: "releases", tier: release, packages: list("integration/e2e/chaos"), tests: "^TestReleases$", variant: true,
+		needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_RELEASES=30", "HOLDFAST_TEST_OVERLAP=10s"), limit: longRun,
+	},
 	{
 		name: "languages", tier: release, packages: list("integration/e2e/languages"), tests: "^Test(LanguageKills_|ThreeLanguages_|OnNodes_ANewVersion)", needs: cluster, limit: longRun,
 		env: list("HOLDFAST_TEST_LANGUAGES=1", "HOLDFAST_TEST_KILLS=20", "HOLDFAST_TEST_RECORDS=100000"),
 	},
-	{name: "first-release", tier: release, packages: list("integration/e2e"), tests: "^TestProcess_UpgradeFromRelease$", needs: list("programs", "first release")},
-	{name: "matrix", tier: release, packages: list("integration/e2e/backends"), tests: "^TestBackends_Matrix$", variant: true, needs: storages, env: list("HOLDFAST_TEST_MATRIX=1")},
-	{name: "restores", tier: release, packages: list("integration/e2e"), tests: "^TestSinkRestore_RealKafka$", variant: true, needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_RESTORES=1")},
-	{name: "large-state", tier: release, packages: list("integration/e2e/backends"), tests: "^TestBackends_LargerThanMemory$", needs: list("programs"), env: list("HOLDFAST_TEST_LARGE_STATE=1"), limit: longRun},
-	{name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_", needs: list("programs", "formats"), env: list("HOLDFAST_TEST_LARGE_FILES=1"), limit: longRun},
+	{
+		name: "first-release", tier: release, packages: list("integration/e2e"), tests: "^TestProcess_UpgradeFromRelease$",
+		needs: list("programs", "first release"),
+	},
+	{
+		name: "matrix", tier: release, packages: list("integration/e2e/backends"), tests: "^TestBackends_Matrix$", variant: true,
+		needs: storages, env: list("HOLDFAST_TEST_MATRIX=1"),
+	},
+	{
+		name: "restores", tier: release, packages: list("integration/e2e"), tests: "^TestSinkRestore_RealKafka$", variant: true,
+		needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_RESTORES=1"),
+	},
+	{
+		name: "large-state", tier: release, packages: list("integration/e2e/backends"), tests: "^TestBackends_LargerThanMemory$",
+		needs: list("programs"), env: list("HOLDFAST_TEST_LARGE_STATE=1"), limit: longRun,
+	},
+	{
+		name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_",
+		needs: list("programs", "formats"), env: list("HOLDFAST_TEST_LARGE_FILES=1"), limit: longRun,
+	},
 	{
 		name: "postgres", tier: release, packages: list("integration/e2e/connectors"), tests: "^TestFollow_(Retained|Large)", needs: cluster,
 		env: list("HOLDFAST_TEST_POSTGRES_LONG=1"), limit: longRun,
 	},
-	{name: "postgres", tier: release, packages: list("integration/e2e/connectors"), tests: "^TestFollow_Copies", variant: true, needs: cluster, env: list("HOLDFAST_TEST_KILLS=30"), limit: longRun},
-	{name: "postgres", tier: release, packages: list("integration/e2e/connectors"), tests: "^TestFollow_(Copies|Keeps|Life)", variant: true, needs: cluster, goTest: newestPostgres},
-	{name: "installations", tier: release, packages: list("integration/e2e"), tests: "^Test(Tutorial_Installations|Java_QuickStart)$", needs: cluster, env: list("HOLDFAST_TEST_INSTALLATIONS=1", "HOLDFAST_TEST_JAVA_INSTALL=1")},
-	{name: "generated-long", tier: release, command: "make generated", needs: slices.Concat(list("compile", "postgres", "formats"), clients), limit: longRun},
-	{name: "planted", tier: release, command: "make planted", packages: list("integration/generated"), tests: "^TestFocus_", needs: slices.Concat(list("compile", "postgres", "formats"), clients), limit: longRun},
-	{name: "conformance-planted", tier: release, packages: list("clients/conformance/protocol", "clients/conformance/simple"), tests: "^TestPlanted$", needs: clients, env: list("HOLDFAST_TEST_PLANTED=1", "HOLDFAST_TEST_PATIENCE=20s"), limit: longRun},
+	{
+		name: "postgres", tier: release, packages: list("integration/e2e/connectors"), tests: "^TestFollow_Copies", variant: true,
+		needs: cluster, env: list("HOLDFAST_TEST_KILLS=30"), limit: longRun,
+	},
+	{
+		name: "postgres", tier: release, packages: list("integration/e2e/connectors"), tests: "^TestFollow_(Copies|Keeps|Life)",
+		variant: true, needs: cluster, goTest: newestPostgres,
+	},
+	{
+		name: "installations", tier: release, packages: list("integration/e2e"), tests: "^Test(Tutorial_Installations|Java_QuickStart)$",
+		needs: cluster, env: list("HOLDFAST_TEST_INSTALLATIONS=1", "HOLDFAST_TEST_JAVA_INSTALL=1"),
+	},
+	{
+		name: "generated-long", tier: release, command: "make generated",
+		needs: slices.Concat(list("compile", "postgres", "formats"), clients), limit: longRun,
+	},
+	{
+		name: "planted", tier: release, command: "make planted", packages: list("integration/generated"), tests: "^TestFocus_",
+		needs: slices.Concat(list("compile", "postgres", "formats"), clients), limit: longRun,
+	},
+	{
+		name: "conformance-planted", tier: release, packages: list("clients/conformance/protocol", "clients/conformance/simple"),
+		tests: "^TestPlanted$", needs: clients, env: list("HOLDFAST_TEST_PLANTED=1", "HOLDFAST_TEST_PATIENCE=20s"), limit: longRun,
+	},
 	{name: "model-full", tier: release, command: "make model-full", inputs: list("docs/internals/model"), limit: longRun},
-	{name: "packages", tier: release, command: "make test-packages", needs: list("compile"), packages: list("packaging/acceptance"), limit: longRun},
+	{
+		name: "packages", tier: release, command: "make test-packages", needs: list("compile"), packages: list("packaging/acceptance"),
+		limit: longRun,
+	},
 }
 
 var manualGroups = []group{
-	{name: "many-keys", tier: manual, packages: list("integration/e2e"), tests: "^TestQuickStart_TenMillionKeys$", needs: cluster, env: list("HOLDFAST_TEST_LARGE_STATE=1", "HOLDFAST_TEST_PATIENCE=10m"), limit: longRun},
+	{
+		name: "many-keys", tier: manual, packages: list("integration/e2e"), tests: "^TestQuickStart_TenMillionKeys$", needs: cluster,
+		env: list("HOLDFAST_TEST_LARGE_STATE=1", "HOLDFAST_TEST_PATIENCE=10m"), limit: longRun,
+	},
 	// These write files or measure. Their comments say how to run them.
 	{name: "writers", tier: manual, packages: list("compat/stores", "raftstore"), tests: "_Write$"},
-	{name: "pictures", tier: manual, packages: list("integration/e2e/console"), tests: "^TestConsole_Pictures$", needs: list("programs", "python", "browser"), env: list("HOLDFAST_TEST_PICTURES=$PWD/docs/images")},
-	{name: "measurements", tier: manual, packages: list("integration/e2e/console", "integration/largestate"), tests: "^Test(Console_Cost|LargeState)$", needs: list("programs", "browser"), limit: longRun},
+	{
+		name: "pictures", tier: manual, packages: list("integration/e2e/console"), tests: "^TestConsole_Pictures$",
+		needs: list("programs", "python", "browser"), env: list("HOLDFAST_TEST_PICTURES=$PWD/docs/images"),
+	},
+	{
+		name: "measurements", tier: manual, packages: list("integration/e2e/console", "integration/largestate"),
+		tests: "^Test(Console_Cost|LargeState)$", needs: list("programs", "browser"), limit: longRun,
+	},
 	// These need the public test files of each format; see internal/rows/DESIGN.md.
 	{name: "public-files", tier: manual, packages: list("internal/rows/..."), tests: "^TestPublic_", needs: list("formats")},
 }
