@@ -48,6 +48,7 @@ func EventTime(t *testing.T, c *harness.Cluster) {
 		}
 		return err
 	})
+	old.Break() // the node has asked it for the splits, and would wait for its answer
 	h := j.hello()
 	s := j.timed(h)
 	s.await("an assignment", func(m *holdfastv1.HostMessage) bool { return s.take(m) })
