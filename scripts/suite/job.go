@@ -36,7 +36,12 @@ func jobsOf(entries []entry, underLoad bool) []*job {
 		}
 		jobs[i].entries = append(jobs[i].entries, e)
 	}
-	position := func(j *job) int { return slices.IndexFunc(entries, func(e entry) bool { return e.group == j.group }) }
+	position := func(j *job) int {
+		if j.group.tier == rotation {
+			return 0 // its groups are of equal value, and a long job that starts last ends alone
+		}
+		return slices.IndexFunc(entries, func(e entry) bool { return e.group == j.group })
+	}
 	slices.SortStableFunc(jobs, func(a, b *job) int {
 		return cmp.Or(cmp.Compare(a.group.tier, b.group.tier), cmp.Compare(position(a), position(b)), cmp.Compare(b.seconds(), a.seconds()))
 	})
