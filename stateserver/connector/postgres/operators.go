@@ -3,7 +3,10 @@ package postgres
 import "fmt"
 
 // The numbers by which a B-tree operator class names its operators.
-const Equal, Greater = 3, 5
+const (
+	Equal   = 3
+	Greater = 5
+)
 
 // OperatorOf returns an SQL expression for the name of the operator that compares values as ORDER BY and indexes do. `typ` is an
 // expression for the OID of their type. A plain = or > is looked up in the search path. If the type's extension is not in that path,
