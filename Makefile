@@ -41,6 +41,8 @@ BENCH_ARGS ?= -bench=. -benchmem
 LIBRDKAFKA := clients/go/kafka/librdkafka
 
 TOOLS := build/tools
+# The linter's cache has the paths of the checkout that filled it, and the exclusions of .golangci.yml would not match them in another one.
+export GOLANGCI_LINT_CACHE ?= $(CURDIR)/build/lint-cache
 PROTO_TOOLS := $(TOOLS)/buf $(TOOLS)/protoc-gen-go $(TOOLS)/protoc-gen-go-grpc $(TOOLS)/protoc-gen-grpc-gateway $(TOOLS)/protoc-gen-openapiv2
 
 ##@ Build
