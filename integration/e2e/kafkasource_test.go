@@ -140,9 +140,10 @@ func TestKafkaSource_BoundedKills(t *testing.T) {
 			}
 			processes := []*kafkaProcess{startKafkaJob(t, c, job)}
 			c.WaitStatus("bounded", holdfastv1.JobStatus_JOB_STATUS_RUNNING)
-			last := uint64(0)
 			for n := range kills {
-				last = c.WaitCheckpoint("bounded", last).Id
+				// Two new checkpoints show progress. Without any, a job is suspended when the third of its hosts dies.
+				first := c.WaitCheckpoint("bounded", c.Completed("bounded"))
+				c.WaitCheckpoint("bounded", first.Id)
 				processes = append(processes, startKafkaJob(t, c, job))
 				processes[n].Kill()
 				old := c.Leader()
