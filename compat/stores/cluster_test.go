@@ -110,6 +110,7 @@ func lock(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { file.Close() })
+	// The stores have fixed addresses, so a test in another checkout may hold the lock for its whole run.
 	for end := time.Now().Add(10 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
@@ -128,7 +129,7 @@ func poll(t *testing.T, what string, ok func() bool, instead ...func() string) {
 		if ok() {
 			return true
 		}
-		time.Sleep(150 * time.Millisecond)
+		time.Sleep(150 * time.Millisecond) // frequent polls would take the processor from the nodes
 		return false
 	}, instead...)
 }

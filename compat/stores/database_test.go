@@ -52,7 +52,7 @@ type delayed struct {
 }
 
 func (d delayed) Write(p []byte) (int, error) {
-	time.Sleep(d.delay)
+	time.Sleep(d.delay) // simulates a slow network
 	return d.Writer.Write(p)
 }
 

@@ -12,7 +12,7 @@ import (
 // language is one in which compat/programs has its programs. A job in a store has the language's name.
 type language struct {
 	name string
-	// backend is that of the job in the store, and other that of the job that starts from its savepoint.
+	// The stored job uses the state backend `backend`. The job that starts from its savepoint uses the backend `other`.
 	backend, other string
 }
 

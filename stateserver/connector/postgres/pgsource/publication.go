@@ -141,8 +141,8 @@ func (c *config) planPublication(ctx context.Context, db *session, s server, tab
 	return statements, nil
 }
 
-// `briefly` begins statements that lock tables. While they wait for one table, they hold the others, and the application's changes of
-// the schema would wait behind them. The limit is above the default deadlock_timeout, after which an autovacuum gives way.
+// `briefly` limits how long the following statements wait for a table's lock. A waiting statement keeps its locks on other tables, which
+// blocks the application's schema changes. Two seconds exceed the default deadlock_timeout, after which autovacuum releases its lock.
 const briefly = "SET LOCAL lock_timeout = '2s'; "
 
 // ensurePublication creates or completes the source's own publication, and returns the publication's state afterwards.
