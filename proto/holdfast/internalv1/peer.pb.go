@@ -614,9 +614,13 @@ type ExchangeWatermark struct {
 	// A table upstream of the sender has not been read yet.
 	Loading bool `protobuf:"varint,5,opt,name=loading,proto3" json:"loading,omitempty"`
 	// Set if the sender has no input that it could read.
-	Vacant        bool `protobuf:"varint,6,opt,name=vacant,proto3" json:"vacant,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Vacant bool `protobuf:"varint,6,opt,name=vacant,proto3" json:"vacant,omitempty"`
+	// Only if the sender is settled or has ended: the highest timestamp that the sources upstream have read.
+	NewestMs *int64 `protobuf:"zigzag64,7,opt,name=newest_ms,json=newestMs,proto3,oneof" json:"newest_ms,omitempty"`
+	// As in Watermark.
+	JoinDataTimeMs *int64 `protobuf:"zigzag64,8,opt,name=join_data_time_ms,json=joinDataTimeMs,proto3,oneof" json:"join_data_time_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ExchangeWatermark) Reset() {
@@ -689,6 +693,20 @@ func (x *ExchangeWatermark) GetVacant() bool {
 		return x.Vacant
 	}
 	return false
+}
+
+func (x *ExchangeWatermark) GetNewestMs() int64 {
+	if x != nil && x.NewestMs != nil {
+		return *x.NewestMs
+	}
+	return 0
+}
+
+func (x *ExchangeWatermark) GetJoinDataTimeMs() int64 {
+	if x != nil && x.JoinDataTimeMs != nil {
+		return *x.JoinDataTimeMs
+	}
+	return 0
 }
 
 type ExchangeRecords struct {
@@ -3128,7 +3146,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x03end\x18\a \x01(\bH\x00R\x03end\x12\x1c\n" +
 	"\bfinished\x18\b \x01(\bH\x00R\bfinished\x12G\n" +
 	"\twatermark\x18\t \x01(\v2'.holdfast.internal.v1.ExchangeWatermarkH\x00R\twatermarkB\t\n" +
-	"\acontent\"\xc4\x01\n" +
+	"\acontent\"\xba\x02\n" +
 	"\x11ExchangeWatermark\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x12R\x06timeMs\x12\x12\n" +
 	"\x04idle\x18\x02 \x01(\bR\x04idle\x12%\n" +
@@ -3136,8 +3154,13 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"dataTimeMs\x88\x01\x01\x12\x18\n" +
 	"\asettled\x18\x04 \x01(\bR\asettled\x12\x18\n" +
 	"\aloading\x18\x05 \x01(\bR\aloading\x12\x16\n" +
-	"\x06vacant\x18\x06 \x01(\bR\x06vacantB\x0f\n" +
-	"\r_data_time_ms\"Z\n" +
+	"\x06vacant\x18\x06 \x01(\bR\x06vacant\x12 \n" +
+	"\tnewest_ms\x18\a \x01(\x12H\x01R\bnewestMs\x88\x01\x01\x12.\n" +
+	"\x11join_data_time_ms\x18\b \x01(\x12H\x02R\x0ejoinDataTimeMs\x88\x01\x01B\x0f\n" +
+	"\r_data_time_msB\f\n" +
+	"\n" +
+	"_newest_msB\x14\n" +
+	"\x12_join_data_time_ms\"Z\n" +
 	"\x0fExchangeRecords\x12\x17\n" +
 	"\aedge_id\x18\x01 \x01(\rR\x06edgeId\x12.\n" +
 	"\x05batch\x18\x02 \x01(\v2\x18.holdfast.v1.OutputBatchR\x05batch\"p\n" +

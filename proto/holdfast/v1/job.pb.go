@@ -1521,7 +1521,10 @@ type Operator struct {
 	BuiltIn *BuiltIn `protobuf:"bytes,71,opt,name=built_in,json=builtIn,proto3" json:"built_in,omitempty"`
 	// The schemas of what the operator stores without declaring it as a state (docs/internals/protocol.md, 5.15): its `keys`,
 	// `values`, `right-values` and `accumulators`. Clusters before version 12 drop them.
-	Schemas       map[string]string `protobuf:"bytes,72,rep,name=schemas,proto3" json:"schemas,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Schemas map[string]string `protobuf:"bytes,72,rep,name=schemas,proto3" json:"schemas,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Set for an operator that holds provisional values until they are final, if the time of the functions after it waits too
+	// (docs/internals/protocol.md, 16.12). Clusters before version 12 drop it.
+	Hold          *Hold `protobuf:"bytes,73,opt,name=hold,proto3" json:"hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1675,6 +1678,68 @@ func (x *Operator) GetSchemas() map[string]string {
 	return nil
 }
 
+func (x *Operator) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
+}
+
+// Hold describes final(), or an operator like it that a client has added before a consumer that cannot take a result back.
+type Hold struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For final(): the longest wait by the clock, or 0 for no limit.
+	LongestWaitMs uint64 `protobuf:"varint,1,opt,name=longest_wait_ms,json=longestWaitMs,proto3" json:"longest_wait_ms,omitempty"`
+	// Set if the client has added the operator. Its longest wait is the job's max idle lag, and requested results pass at once.
+	Implicit      bool `protobuf:"varint,2,opt,name=implicit,proto3" json:"implicit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Hold) Reset() {
+	*x = Hold{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Hold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Hold) ProtoMessage() {}
+
+func (x *Hold) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Hold.ProtoReflect.Descriptor instead.
+func (*Hold) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Hold) GetLongestWaitMs() uint64 {
+	if x != nil {
+		return x.LongestWaitMs
+	}
+	return 0
+}
+
+func (x *Hold) GetImplicit() bool {
+	if x != nil {
+		return x.Implicit
+	}
+	return false
+}
+
 // BuiltIn names a built-in operator that the nodes run. docs/internals/simple-mode.md lists the operators and their properties.
 type BuiltIn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1686,7 +1751,7 @@ type BuiltIn struct {
 
 func (x *BuiltIn) Reset() {
 	*x = BuiltIn{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1698,7 +1763,7 @@ func (x *BuiltIn) String() string {
 func (*BuiltIn) ProtoMessage() {}
 
 func (x *BuiltIn) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1711,7 +1776,7 @@ func (x *BuiltIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuiltIn.ProtoReflect.Descriptor instead.
 func (*BuiltIn) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *BuiltIn) GetName() string {
@@ -1753,13 +1818,15 @@ type OperatorDefinition struct {
 	Withdraws bool `protobuf:"varint,30,opt,name=withdraws,proto3" json:"withdraws,omitempty"`
 	// How far the operator's data time lags behind its subtask's data time, because upstream windows allow lateness.
 	DataTimeLagMs uint64 `protobuf:"varint,31,opt,name=data_time_lag_ms,json=dataTimeLagMs,proto3" json:"data_time_lag_ms,omitempty"`
+	// If set, a join also emits right values that have no match. From cluster version 12 on.
+	RightOuter    bool `protobuf:"varint,32,opt,name=right_outer,json=rightOuter,proto3" json:"right_outer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OperatorDefinition) Reset() {
 	*x = OperatorDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1771,7 +1838,7 @@ func (x *OperatorDefinition) String() string {
 func (*OperatorDefinition) ProtoMessage() {}
 
 func (x *OperatorDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1784,7 +1851,7 @@ func (x *OperatorDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorDefinition.ProtoReflect.Descriptor instead.
 func (*OperatorDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *OperatorDefinition) GetKind() OperatorKind {
@@ -1871,6 +1938,13 @@ func (x *OperatorDefinition) GetDataTimeLagMs() uint64 {
 	return 0
 }
 
+func (x *OperatorDefinition) GetRightOuter() bool {
+	if x != nil {
+		return x.RightOuter
+	}
+	return false
+}
+
 // WindowDefinition defines the windows. Exactly one of size_ms, months, gap_ms and count is set.
 type WindowDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1896,7 +1970,7 @@ type WindowDefinition struct {
 
 func (x *WindowDefinition) Reset() {
 	*x = WindowDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1908,7 +1982,7 @@ func (x *WindowDefinition) String() string {
 func (*WindowDefinition) ProtoMessage() {}
 
 func (x *WindowDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1921,7 +1995,7 @@ func (x *WindowDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowDefinition.ProtoReflect.Descriptor instead.
 func (*WindowDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WindowDefinition) GetSizeMs() uint64 {
@@ -2002,7 +2076,7 @@ type AggregateDefinition struct {
 
 func (x *AggregateDefinition) Reset() {
 	*x = AggregateDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2014,7 +2088,7 @@ func (x *AggregateDefinition) String() string {
 func (*AggregateDefinition) ProtoMessage() {}
 
 func (x *AggregateDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2027,7 +2101,7 @@ func (x *AggregateDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateDefinition.ProtoReflect.Descriptor instead.
 func (*AggregateDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AggregateDefinition) GetName() string {
@@ -2072,7 +2146,7 @@ type OperatorTotals struct {
 
 func (x *OperatorTotals) Reset() {
 	*x = OperatorTotals{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +2158,7 @@ func (x *OperatorTotals) String() string {
 func (*OperatorTotals) ProtoMessage() {}
 
 func (x *OperatorTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2097,7 +2171,7 @@ func (x *OperatorTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorTotals.ProtoReflect.Descriptor instead.
 func (*OperatorTotals) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OperatorTotals) GetOperatorUid() string {
@@ -2183,7 +2257,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2269,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2282,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Notice) GetKind() string {
@@ -2252,7 +2326,7 @@ type WatermarkStrategy struct {
 
 func (x *WatermarkStrategy) Reset() {
 	*x = WatermarkStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2264,7 +2338,7 @@ func (x *WatermarkStrategy) String() string {
 func (*WatermarkStrategy) ProtoMessage() {}
 
 func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2277,7 +2351,7 @@ func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkStrategy.ProtoReflect.Descriptor instead.
 func (*WatermarkStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WatermarkStrategy) GetMaxOutOfOrdernessMs() uint64 {
@@ -2349,7 +2423,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2435,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2448,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -2410,7 +2484,7 @@ type OperatorInput struct {
 
 func (x *OperatorInput) Reset() {
 	*x = OperatorInput{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2496,7 @@ func (x *OperatorInput) String() string {
 func (*OperatorInput) ProtoMessage() {}
 
 func (x *OperatorInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2509,7 @@ func (x *OperatorInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorInput.ProtoReflect.Descriptor instead.
 func (*OperatorInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OperatorInput) GetOperatorUid() string {
@@ -2485,7 +2559,7 @@ type KeyType struct {
 
 func (x *KeyType) Reset() {
 	*x = KeyType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2571,7 @@ func (x *KeyType) String() string {
 func (*KeyType) ProtoMessage() {}
 
 func (x *KeyType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2584,7 @@ func (x *KeyType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyType.ProtoReflect.Descriptor instead.
 func (*KeyType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *KeyType) GetOperatorUid() string {
@@ -2555,7 +2629,7 @@ type StateDescriptor struct {
 
 func (x *StateDescriptor) Reset() {
 	*x = StateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2567,7 +2641,7 @@ func (x *StateDescriptor) String() string {
 func (*StateDescriptor) ProtoMessage() {}
 
 func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2580,7 +2654,7 @@ func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateDescriptor.ProtoReflect.Descriptor instead.
 func (*StateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StateDescriptor) GetName() string {
@@ -2659,7 +2733,7 @@ type MigratedType struct {
 
 func (x *MigratedType) Reset() {
 	*x = MigratedType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2671,7 +2745,7 @@ func (x *MigratedType) String() string {
 func (*MigratedType) ProtoMessage() {}
 
 func (x *MigratedType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2684,7 +2758,7 @@ func (x *MigratedType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MigratedType.ProtoReflect.Descriptor instead.
 func (*MigratedType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MigratedType) GetTypeVersion() uint32 {
@@ -2724,7 +2798,7 @@ type OperatorStateDescriptor struct {
 
 func (x *OperatorStateDescriptor) Reset() {
 	*x = OperatorStateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2810,7 @@ func (x *OperatorStateDescriptor) String() string {
 func (*OperatorStateDescriptor) ProtoMessage() {}
 
 func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2823,7 @@ func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStateDescriptor.ProtoReflect.Descriptor instead.
 func (*OperatorStateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *OperatorStateDescriptor) GetName() string {
@@ -2814,7 +2888,7 @@ type StateTtl struct {
 
 func (x *StateTtl) Reset() {
 	*x = StateTtl{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2826,7 +2900,7 @@ func (x *StateTtl) String() string {
 func (*StateTtl) ProtoMessage() {}
 
 func (x *StateTtl) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2839,7 +2913,7 @@ func (x *StateTtl) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTtl.ProtoReflect.Descriptor instead.
 func (*StateTtl) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StateTtl) GetTtlMs() uint64 {
@@ -2885,7 +2959,7 @@ type SourceSpec struct {
 
 func (x *SourceSpec) Reset() {
 	*x = SourceSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2897,7 +2971,7 @@ func (x *SourceSpec) String() string {
 func (*SourceSpec) ProtoMessage() {}
 
 func (x *SourceSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2910,7 +2984,7 @@ func (x *SourceSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceSpec.ProtoReflect.Descriptor instead.
 func (*SourceSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SourceSpec) GetConnector() string {
@@ -2980,7 +3054,7 @@ type SourceTraits struct {
 
 func (x *SourceTraits) Reset() {
 	*x = SourceTraits{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2992,7 +3066,7 @@ func (x *SourceTraits) String() string {
 func (*SourceTraits) ProtoMessage() {}
 
 func (x *SourceTraits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3005,7 +3079,7 @@ func (x *SourceTraits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTraits.ProtoReflect.Descriptor instead.
 func (*SourceTraits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SourceTraits) GetBounded() bool {
@@ -3087,7 +3161,7 @@ type SinkSpec struct {
 
 func (x *SinkSpec) Reset() {
 	*x = SinkSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3173,7 @@ func (x *SinkSpec) String() string {
 func (*SinkSpec) ProtoMessage() {}
 
 func (x *SinkSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3186,7 @@ func (x *SinkSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkSpec.ProtoReflect.Descriptor instead.
 func (*SinkSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SinkSpec) GetConnector() string {
@@ -3180,7 +3254,7 @@ type SinkTraits struct {
 
 func (x *SinkTraits) Reset() {
 	*x = SinkTraits{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3266,7 @@ func (x *SinkTraits) String() string {
 func (*SinkTraits) ProtoMessage() {}
 
 func (x *SinkTraits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3279,7 @@ func (x *SinkTraits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkTraits.ProtoReflect.Descriptor instead.
 func (*SinkTraits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SinkTraits) GetGathered() bool {
@@ -3289,7 +3363,7 @@ type CheckpointConfig struct {
 
 func (x *CheckpointConfig) Reset() {
 	*x = CheckpointConfig{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3375,7 @@ func (x *CheckpointConfig) String() string {
 func (*CheckpointConfig) ProtoMessage() {}
 
 func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3388,7 @@ func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointConfig.ProtoReflect.Descriptor instead.
 func (*CheckpointConfig) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CheckpointConfig) GetIntervalMs() uint64 {
@@ -3418,7 +3492,7 @@ type RestartStrategy struct {
 
 func (x *RestartStrategy) Reset() {
 	*x = RestartStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3430,7 +3504,7 @@ func (x *RestartStrategy) String() string {
 func (*RestartStrategy) ProtoMessage() {}
 
 func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3443,7 +3517,7 @@ func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartStrategy.ProtoReflect.Descriptor instead.
 func (*RestartStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RestartStrategy) GetStrategy() isRestartStrategy_Strategy {
@@ -3525,7 +3599,7 @@ type NoRestart struct {
 
 func (x *NoRestart) Reset() {
 	*x = NoRestart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3611,7 @@ func (x *NoRestart) String() string {
 func (*NoRestart) ProtoMessage() {}
 
 func (x *NoRestart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3624,7 @@ func (x *NoRestart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoRestart.ProtoReflect.Descriptor instead.
 func (*NoRestart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 type FixedDelay struct {
@@ -3564,7 +3638,7 @@ type FixedDelay struct {
 
 func (x *FixedDelay) Reset() {
 	*x = FixedDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3576,7 +3650,7 @@ func (x *FixedDelay) String() string {
 func (*FixedDelay) ProtoMessage() {}
 
 func (x *FixedDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3589,7 +3663,7 @@ func (x *FixedDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FixedDelay.ProtoReflect.Descriptor instead.
 func (*FixedDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FixedDelay) GetAttempts() uint32 {
@@ -3621,7 +3695,7 @@ type FailureRate struct {
 
 func (x *FailureRate) Reset() {
 	*x = FailureRate{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +3707,7 @@ func (x *FailureRate) String() string {
 func (*FailureRate) ProtoMessage() {}
 
 func (x *FailureRate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +3720,7 @@ func (x *FailureRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRate.ProtoReflect.Descriptor instead.
 func (*FailureRate) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FailureRate) GetMaxFailuresPerInterval() uint32 {
@@ -3687,7 +3761,7 @@ type ExponentialDelay struct {
 
 func (x *ExponentialDelay) Reset() {
 	*x = ExponentialDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3699,7 +3773,7 @@ func (x *ExponentialDelay) String() string {
 func (*ExponentialDelay) ProtoMessage() {}
 
 func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3712,7 +3786,7 @@ func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExponentialDelay.ProtoReflect.Descriptor instead.
 func (*ExponentialDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ExponentialDelay) GetInitialBackoffMs() uint64 {
@@ -3775,7 +3849,7 @@ type StateBackend struct {
 
 func (x *StateBackend) Reset() {
 	*x = StateBackend{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3861,7 @@ func (x *StateBackend) String() string {
 func (*StateBackend) ProtoMessage() {}
 
 func (x *StateBackend) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3874,7 @@ func (x *StateBackend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateBackend.ProtoReflect.Descriptor instead.
 func (*StateBackend) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StateBackend) GetName() string {
@@ -3862,7 +3936,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3874,7 +3948,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3887,7 +3961,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SubmitRequest) GetSpec() *JobSpec {
@@ -3987,7 +4061,7 @@ type RestoreFrom struct {
 
 func (x *RestoreFrom) Reset() {
 	*x = RestoreFrom{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3999,7 +4073,7 @@ func (x *RestoreFrom) String() string {
 func (*RestoreFrom) ProtoMessage() {}
 
 func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4012,7 +4086,7 @@ func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreFrom.ProtoReflect.Descriptor instead.
 func (*RestoreFrom) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RestoreFrom) GetPath() string {
@@ -4085,7 +4159,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4171,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4184,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SubmitResponse) GetJobId() string {
@@ -4199,7 +4273,7 @@ type SinkGuarantee struct {
 
 func (x *SinkGuarantee) Reset() {
 	*x = SinkGuarantee{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4211,7 +4285,7 @@ func (x *SinkGuarantee) String() string {
 func (*SinkGuarantee) ProtoMessage() {}
 
 func (x *SinkGuarantee) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4224,7 +4298,7 @@ func (x *SinkGuarantee) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkGuarantee.ProtoReflect.Descriptor instead.
 func (*SinkGuarantee) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SinkGuarantee) GetOperatorUid() string {
@@ -4260,7 +4334,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4272,7 +4346,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4285,7 +4359,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AttachRequest) GetJob() string {
@@ -4317,7 +4391,7 @@ type AttachedOperator struct {
 
 func (x *AttachedOperator) Reset() {
 	*x = AttachedOperator{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4329,7 +4403,7 @@ func (x *AttachedOperator) String() string {
 func (*AttachedOperator) ProtoMessage() {}
 
 func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4342,7 +4416,7 @@ func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedOperator.ProtoReflect.Descriptor instead.
 func (*AttachedOperator) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AttachedOperator) GetUid() string {
@@ -4386,7 +4460,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4398,7 +4472,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4411,7 +4485,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AttachResponse) GetJobs() []*AttachedJob {
@@ -4445,7 +4519,7 @@ type AttachedJob struct {
 
 func (x *AttachedJob) Reset() {
 	*x = AttachedJob{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4457,7 +4531,7 @@ func (x *AttachedJob) String() string {
 func (*AttachedJob) ProtoMessage() {}
 
 func (x *AttachedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4470,7 +4544,7 @@ func (x *AttachedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedJob.ProtoReflect.Descriptor instead.
 func (*AttachedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AttachedJob) GetJobId() string {
@@ -4516,7 +4590,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4528,7 +4602,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4541,7 +4615,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
 }
 
 type ListResponse struct {
@@ -4553,7 +4627,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4565,7 +4639,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4578,7 +4652,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListResponse) GetJobs() []*JobSummary {
@@ -4621,7 +4695,7 @@ type JobSummary struct {
 
 func (x *JobSummary) Reset() {
 	*x = JobSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4633,7 +4707,7 @@ func (x *JobSummary) String() string {
 func (*JobSummary) ProtoMessage() {}
 
 func (x *JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4646,7 +4720,7 @@ func (x *JobSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSummary.ProtoReflect.Descriptor instead.
 func (*JobSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *JobSummary) GetJobId() string {
@@ -4785,7 +4859,7 @@ type ReadHistoryRequest struct {
 
 func (x *ReadHistoryRequest) Reset() {
 	*x = ReadHistoryRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4797,7 +4871,7 @@ func (x *ReadHistoryRequest) String() string {
 func (*ReadHistoryRequest) ProtoMessage() {}
 
 func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4810,7 +4884,7 @@ func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReadHistoryRequest) GetJob() string {
@@ -4836,7 +4910,7 @@ type ReadHistoryResponse struct {
 
 func (x *ReadHistoryResponse) Reset() {
 	*x = ReadHistoryResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4848,7 +4922,7 @@ func (x *ReadHistoryResponse) String() string {
 func (*ReadHistoryResponse) ProtoMessage() {}
 
 func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4861,7 +4935,7 @@ func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ReadHistoryResponse) GetSamples() []*JobSample {
@@ -4911,7 +4985,7 @@ type JobSample struct {
 
 func (x *JobSample) Reset() {
 	*x = JobSample{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4923,7 +4997,7 @@ func (x *JobSample) String() string {
 func (*JobSample) ProtoMessage() {}
 
 func (x *JobSample) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4936,7 +5010,7 @@ func (x *JobSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
 func (*JobSample) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JobSample) GetTimeMs() int64 {
@@ -5024,7 +5098,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5036,7 +5110,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5049,7 +5123,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *JobEvent) GetTimeMs() int64 {
@@ -5090,7 +5164,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5102,7 +5176,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5115,7 +5189,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -5134,7 +5208,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5146,7 +5220,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5159,7 +5233,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -5217,7 +5291,7 @@ type JobDescription struct {
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5229,7 +5303,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5242,7 +5316,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -5402,7 +5476,7 @@ type ReplicationSlot struct {
 
 func (x *ReplicationSlot) Reset() {
 	*x = ReplicationSlot{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5414,7 +5488,7 @@ func (x *ReplicationSlot) String() string {
 func (*ReplicationSlot) ProtoMessage() {}
 
 func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5427,7 +5501,7 @@ func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationSlot.ProtoReflect.Descriptor instead.
 func (*ReplicationSlot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ReplicationSlot) GetOperatorUid() string {
@@ -5482,7 +5556,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5494,7 +5568,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5507,7 +5581,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Reading) GetId() string {
@@ -5551,7 +5625,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5563,7 +5637,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5576,7 +5650,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -5608,7 +5682,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5620,7 +5694,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5633,7 +5707,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -5690,7 +5764,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5702,7 +5776,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5715,7 +5789,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -5847,7 +5921,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5859,7 +5933,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5872,7 +5946,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -6051,7 +6125,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6063,7 +6137,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6076,7 +6150,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -6230,7 +6304,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6242,7 +6316,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6255,7 +6329,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -6336,7 +6410,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6348,7 +6422,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6361,7 +6435,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -6503,7 +6577,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6515,7 +6589,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6528,7 +6602,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -6560,7 +6634,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6572,7 +6646,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6585,7 +6659,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *StateSize) GetName() string {
@@ -6643,7 +6717,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6655,7 +6729,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6668,7 +6742,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -6749,7 +6823,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6761,7 +6835,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6774,7 +6848,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -6837,7 +6911,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6849,7 +6923,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6862,7 +6936,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Position) GetTopic() string {
@@ -6935,7 +7009,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6947,7 +7021,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6960,7 +7034,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -6995,7 +7069,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7007,7 +7081,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7020,7 +7094,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -7051,7 +7125,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7063,7 +7137,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7076,7 +7150,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -7109,7 +7183,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7195,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7208,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -7155,7 +7229,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7167,7 +7241,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7180,7 +7254,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -7207,7 +7281,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7219,7 +7293,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7232,7 +7306,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -7262,7 +7336,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7274,7 +7348,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7287,7 +7361,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -7324,7 +7398,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7336,7 +7410,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7349,7 +7423,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -7391,7 +7465,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7403,7 +7477,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7416,7 +7490,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -7466,7 +7540,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7478,7 +7552,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7491,7 +7565,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -7525,7 +7599,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7537,7 +7611,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7550,7 +7624,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -7569,7 +7643,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7581,7 +7655,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7594,7 +7668,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -7613,7 +7687,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7625,7 +7699,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7638,7 +7712,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -7661,7 +7735,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7673,7 +7747,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7686,7 +7760,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -7726,7 +7800,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7738,7 +7812,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7751,7 +7825,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -7772,7 +7846,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7784,7 +7858,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7797,7 +7871,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -7831,7 +7905,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7843,7 +7917,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7856,7 +7930,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -7884,7 +7958,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7896,7 +7970,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7909,7 +7983,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -7937,7 +8011,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7949,7 +8023,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7962,7 +8036,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -7991,7 +8065,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8003,7 +8077,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8016,7 +8090,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -8053,7 +8127,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8065,7 +8139,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8078,7 +8152,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -8142,7 +8216,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8154,7 +8228,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8167,7 +8241,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -8307,7 +8381,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8319,7 +8393,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8332,7 +8406,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -8427,7 +8501,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8439,7 +8513,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8452,7 +8526,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -8601,14 +8675,17 @@ type SubtaskCheckpointTimes struct {
 	EndedThroughMs *int64 `protobuf:"zigzag64,47,opt,name=ended_through_ms,json=endedThroughMs,proto3,oneof" json:"ended_through_ms,omitempty"`
 	// Set if the state of the windows and joins was kept for a later run, which continues at watermark_ms and
 	// data_time_ms.
-	Kept          bool `protobuf:"varint,48,opt,name=kept,proto3" json:"kept,omitempty"`
+	Kept bool `protobuf:"varint,48,opt,name=kept,proto3" json:"kept,omitempty"`
+	// The watermark of the subtask's own operators, if it had jumped ahead of watermark_ms on a quiet input. From cluster
+	// version 12 on.
+	JumpedToMs    *int64 `protobuf:"zigzag64,49,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8620,7 +8697,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8633,7 +8710,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -8727,6 +8804,13 @@ func (x *SubtaskCheckpointTimes) GetKept() bool {
 	return false
 }
 
+func (x *SubtaskCheckpointTimes) GetJumpedToMs() int64 {
+	if x != nil && x.JumpedToMs != nil {
+		return *x.JumpedToMs
+	}
+	return 0
+}
+
 type WatchRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -8736,7 +8820,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8748,7 +8832,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8761,7 +8845,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -8780,7 +8864,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8792,7 +8876,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8805,7 +8889,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -8829,7 +8913,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8841,7 +8925,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8854,7 +8938,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -8893,7 +8977,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8905,7 +8989,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8918,7 +9002,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 type RedirectSinkRequest struct {
@@ -8940,7 +9024,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8952,7 +9036,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8965,7 +9049,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -9018,7 +9102,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9030,7 +9114,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9043,7 +9127,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 type DiscardOutputRequest struct {
@@ -9062,7 +9146,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9074,7 +9158,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9087,7 +9171,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -9133,7 +9217,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9145,7 +9229,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9158,7 +9242,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 type ReadOutputRequest struct {
@@ -9175,7 +9259,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9187,7 +9271,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9200,7 +9284,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -9243,7 +9327,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9255,7 +9339,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9268,7 +9352,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -9308,7 +9392,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9320,7 +9404,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9333,7 +9417,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -9375,7 +9459,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9387,7 +9471,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9400,7 +9484,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -9429,7 +9513,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9441,7 +9525,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9454,7 +9538,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -9487,7 +9571,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9499,7 +9583,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9512,7 +9596,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -9538,7 +9622,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9550,7 +9634,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9563,7 +9647,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -9617,7 +9701,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9629,7 +9713,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9642,7 +9726,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -9684,7 +9768,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9696,7 +9780,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9709,7 +9793,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -9739,7 +9823,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9751,7 +9835,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9764,7 +9848,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -9811,7 +9895,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9823,7 +9907,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9836,7 +9920,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -9921,7 +10005,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9933,7 +10017,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9946,7 +10030,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -9965,7 +10049,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9977,7 +10061,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9990,7 +10074,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -10014,7 +10098,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10026,7 +10110,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10039,7 +10123,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -10080,7 +10164,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10092,7 +10176,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10105,7 +10189,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -10123,7 +10207,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10135,7 +10219,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10148,7 +10232,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{108}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -10167,7 +10251,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13record_error_action\x18\x06 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\x12\x1f\n" +
 	"\vstrict_time\x18\a \x01(\bR\n" +
 	"strictTime\x12%\n" +
-	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\xdd\x06\n" +
+	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\x84\a\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -10189,10 +10273,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"definition\x18F \x01(\v2\x1f.holdfast.v1.OperatorDefinitionR\n" +
 	"definition\x12/\n" +
 	"\bbuilt_in\x18G \x01(\v2\x14.holdfast.v1.BuiltInR\abuiltIn\x12<\n" +
-	"\aschemas\x18H \x03(\v2\".holdfast.v1.Operator.SchemasEntryR\aschemas\x1a:\n" +
+	"\aschemas\x18H \x03(\v2\".holdfast.v1.Operator.SchemasEntryR\aschemas\x12%\n" +
+	"\x04hold\x18I \x01(\v2\x11.holdfast.v1.HoldR\x04hold\x1a:\n" +
 	"\fSchemasEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa2\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"J\n" +
+	"\x04Hold\x12&\n" +
+	"\x0flongest_wait_ms\x18\x01 \x01(\x04R\rlongestWaitMs\x12\x1a\n" +
+	"\bimplicit\x18\x02 \x01(\bR\bimplicit\"\xa2\x01\n" +
 	"\aBuiltIn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12D\n" +
 	"\n" +
@@ -10200,7 +10288,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"properties\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfc\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x04\n" +
 	"\x12OperatorDefinition\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.v1.OperatorKindR\x04kind\x127\n" +
 	"\awindows\x18\x02 \x01(\v2\x1d.holdfast.v1.WindowDefinitionR\awindows\x12@\n" +
@@ -10218,7 +10306,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0ewrapped_states\x18\n" +
 	" \x03(\tR\rwrappedStates\x12\x1c\n" +
 	"\twithdraws\x18\x1e \x01(\bR\twithdraws\x12'\n" +
-	"\x10data_time_lag_ms\x18\x1f \x01(\x04R\rdataTimeLagMs\"\x8f\x02\n" +
+	"\x10data_time_lag_ms\x18\x1f \x01(\x04R\rdataTimeLagMs\x12\x1f\n" +
+	"\vright_outer\x18  \x01(\bR\n" +
+	"rightOuter\"\x8f\x02\n" +
 	"\x10WindowDefinition\x12\x17\n" +
 	"\asize_ms\x18\x01 \x01(\x04R\x06sizeMs\x12\x19\n" +
 	"\bslide_ms\x18\x02 \x01(\x04R\aslideMs\x12\x1b\n" +
@@ -10844,7 +10934,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\foutput_bytes\x18\r \x01(\x04R\voutputBytes\x12&\n" +
 	"\x0fin_flight_bytes\x18\x1e \x01(\x04R\rinFlightBytes\x121\n" +
 	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x9d\x05\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xd5\x05\n" +
 	"\x16SubtaskCheckpointTimes\x12$\n" +
 	"\x0estart_delay_us\x18\x01 \x01(\x04R\fstartDelayUs\x12\x1c\n" +
 	"\async_us\x18\x02 \x01(\x04H\x00R\x06syncUs\x88\x01\x01\x12\x1e\n" +
@@ -10860,7 +10950,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0epassed_settled\x18- \x01(\bR\rpassedSettled\x12#\n" +
 	"\rpassed_vacant\x18. \x01(\bR\fpassedVacant\x12-\n" +
 	"\x10ended_through_ms\x18/ \x01(\x12H\aR\x0eendedThroughMs\x88\x01\x01\x12\x12\n" +
-	"\x04kept\x180 \x01(\bR\x04keptB\n" +
+	"\x04kept\x180 \x01(\bR\x04kept\x12%\n" +
+	"\fjumped_to_ms\x181 \x01(\x12H\bR\n" +
+	"jumpedToMs\x88\x01\x01B\n" +
 	"\n" +
 	"\b_sync_usB\v\n" +
 	"\t_async_usB\x0f\n" +
@@ -10869,7 +10961,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x14_passed_watermark_msB\x0f\n" +
 	"\r_data_time_msB\x16\n" +
 	"\x14_passed_data_time_msB\x13\n" +
-	"\x11_ended_through_ms\" \n" +
+	"\x11_ended_through_msB\x0f\n" +
+	"\r_jumped_to_ms\" \n" +
 	"\fWatchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\">\n" +
 	"\rWatchResponse\x12-\n" +
@@ -11161,7 +11254,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 24)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 115)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 116)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -11189,317 +11282,319 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(BarrierThen)(0),                   // 23: holdfast.v1.BarrierThen
 	(*JobSpec)(nil),                    // 24: holdfast.v1.JobSpec
 	(*Operator)(nil),                   // 25: holdfast.v1.Operator
-	(*BuiltIn)(nil),                    // 26: holdfast.v1.BuiltIn
-	(*OperatorDefinition)(nil),         // 27: holdfast.v1.OperatorDefinition
-	(*WindowDefinition)(nil),           // 28: holdfast.v1.WindowDefinition
-	(*AggregateDefinition)(nil),        // 29: holdfast.v1.AggregateDefinition
-	(*OperatorTotals)(nil),             // 30: holdfast.v1.OperatorTotals
-	(*Notice)(nil),                     // 31: holdfast.v1.Notice
-	(*WatermarkStrategy)(nil),          // 32: holdfast.v1.WatermarkStrategy
-	(*Elsewhere)(nil),                  // 33: holdfast.v1.Elsewhere
-	(*OperatorInput)(nil),              // 34: holdfast.v1.OperatorInput
-	(*KeyType)(nil),                    // 35: holdfast.v1.KeyType
-	(*StateDescriptor)(nil),            // 36: holdfast.v1.StateDescriptor
-	(*MigratedType)(nil),               // 37: holdfast.v1.MigratedType
-	(*OperatorStateDescriptor)(nil),    // 38: holdfast.v1.OperatorStateDescriptor
-	(*StateTtl)(nil),                   // 39: holdfast.v1.StateTtl
-	(*SourceSpec)(nil),                 // 40: holdfast.v1.SourceSpec
-	(*SourceTraits)(nil),               // 41: holdfast.v1.SourceTraits
-	(*SinkSpec)(nil),                   // 42: holdfast.v1.SinkSpec
-	(*SinkTraits)(nil),                 // 43: holdfast.v1.SinkTraits
-	(*CheckpointConfig)(nil),           // 44: holdfast.v1.CheckpointConfig
-	(*RestartStrategy)(nil),            // 45: holdfast.v1.RestartStrategy
-	(*NoRestart)(nil),                  // 46: holdfast.v1.NoRestart
-	(*FixedDelay)(nil),                 // 47: holdfast.v1.FixedDelay
-	(*FailureRate)(nil),                // 48: holdfast.v1.FailureRate
-	(*ExponentialDelay)(nil),           // 49: holdfast.v1.ExponentialDelay
-	(*StateBackend)(nil),               // 50: holdfast.v1.StateBackend
-	(*SubmitRequest)(nil),              // 51: holdfast.v1.SubmitRequest
-	(*RestoreFrom)(nil),                // 52: holdfast.v1.RestoreFrom
-	(*SubmitResponse)(nil),             // 53: holdfast.v1.SubmitResponse
-	(*SinkGuarantee)(nil),              // 54: holdfast.v1.SinkGuarantee
-	(*AttachRequest)(nil),              // 55: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 56: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 57: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 58: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 59: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 60: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 61: holdfast.v1.JobSummary
-	(*ReadHistoryRequest)(nil),         // 62: holdfast.v1.ReadHistoryRequest
-	(*ReadHistoryResponse)(nil),        // 63: holdfast.v1.ReadHistoryResponse
-	(*JobSample)(nil),                  // 64: holdfast.v1.JobSample
-	(*JobEvent)(nil),                   // 65: holdfast.v1.JobEvent
-	(*DescribeRequest)(nil),            // 66: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 67: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 68: holdfast.v1.JobDescription
-	(*ReplicationSlot)(nil),            // 69: holdfast.v1.ReplicationSlot
-	(*Reading)(nil),                    // 70: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 71: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 72: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 73: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 74: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 75: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 76: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 77: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 78: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 79: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 80: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 81: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 82: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 83: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 84: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 85: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 86: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 87: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 88: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 89: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 90: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 91: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 92: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 93: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 94: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 95: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 96: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 97: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 98: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 99: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 100: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 101: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 102: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 103: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 104: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 105: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 106: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 107: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 108: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 109: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 110: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 111: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 112: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 113: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 114: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 115: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 116: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 117: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 118: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 119: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 120: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 121: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 122: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 123: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 124: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 125: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 126: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 127: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 128: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 129: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 130: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 131: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 132: holdfast.v1.Operator.SchemasEntry
-	nil,                                // 133: holdfast.v1.BuiltIn.PropertiesEntry
-	nil,                                // 134: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 135: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 136: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 137: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 138: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 139: holdfast.v1.Error
-	(*Usage)(nil),                      // 140: holdfast.v1.Usage
-	(*Process)(nil),                    // 141: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 142: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 143: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 144: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 145: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 146: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 147: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 148: holdfast.v1.ReadLogsResponse
+	(*Hold)(nil),                       // 26: holdfast.v1.Hold
+	(*BuiltIn)(nil),                    // 27: holdfast.v1.BuiltIn
+	(*OperatorDefinition)(nil),         // 28: holdfast.v1.OperatorDefinition
+	(*WindowDefinition)(nil),           // 29: holdfast.v1.WindowDefinition
+	(*AggregateDefinition)(nil),        // 30: holdfast.v1.AggregateDefinition
+	(*OperatorTotals)(nil),             // 31: holdfast.v1.OperatorTotals
+	(*Notice)(nil),                     // 32: holdfast.v1.Notice
+	(*WatermarkStrategy)(nil),          // 33: holdfast.v1.WatermarkStrategy
+	(*Elsewhere)(nil),                  // 34: holdfast.v1.Elsewhere
+	(*OperatorInput)(nil),              // 35: holdfast.v1.OperatorInput
+	(*KeyType)(nil),                    // 36: holdfast.v1.KeyType
+	(*StateDescriptor)(nil),            // 37: holdfast.v1.StateDescriptor
+	(*MigratedType)(nil),               // 38: holdfast.v1.MigratedType
+	(*OperatorStateDescriptor)(nil),    // 39: holdfast.v1.OperatorStateDescriptor
+	(*StateTtl)(nil),                   // 40: holdfast.v1.StateTtl
+	(*SourceSpec)(nil),                 // 41: holdfast.v1.SourceSpec
+	(*SourceTraits)(nil),               // 42: holdfast.v1.SourceTraits
+	(*SinkSpec)(nil),                   // 43: holdfast.v1.SinkSpec
+	(*SinkTraits)(nil),                 // 44: holdfast.v1.SinkTraits
+	(*CheckpointConfig)(nil),           // 45: holdfast.v1.CheckpointConfig
+	(*RestartStrategy)(nil),            // 46: holdfast.v1.RestartStrategy
+	(*NoRestart)(nil),                  // 47: holdfast.v1.NoRestart
+	(*FixedDelay)(nil),                 // 48: holdfast.v1.FixedDelay
+	(*FailureRate)(nil),                // 49: holdfast.v1.FailureRate
+	(*ExponentialDelay)(nil),           // 50: holdfast.v1.ExponentialDelay
+	(*StateBackend)(nil),               // 51: holdfast.v1.StateBackend
+	(*SubmitRequest)(nil),              // 52: holdfast.v1.SubmitRequest
+	(*RestoreFrom)(nil),                // 53: holdfast.v1.RestoreFrom
+	(*SubmitResponse)(nil),             // 54: holdfast.v1.SubmitResponse
+	(*SinkGuarantee)(nil),              // 55: holdfast.v1.SinkGuarantee
+	(*AttachRequest)(nil),              // 56: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 57: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 58: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 59: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 60: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 61: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 62: holdfast.v1.JobSummary
+	(*ReadHistoryRequest)(nil),         // 63: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 64: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 65: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 66: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 67: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 68: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 69: holdfast.v1.JobDescription
+	(*ReplicationSlot)(nil),            // 70: holdfast.v1.ReplicationSlot
+	(*Reading)(nil),                    // 71: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 72: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 73: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 74: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 75: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 76: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 77: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 78: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 79: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 80: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 81: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 82: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 83: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 84: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 85: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 86: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 87: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 88: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 89: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 90: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 91: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 92: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 93: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 94: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 95: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 96: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 97: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 98: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 99: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 100: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 101: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 102: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 103: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 104: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 105: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 106: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 107: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 108: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 109: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 110: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 111: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 112: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 113: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 114: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 115: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 116: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 117: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 118: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 119: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 120: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 121: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 122: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 123: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 124: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 125: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 126: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 127: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 128: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 129: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 130: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 131: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 132: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 133: holdfast.v1.Operator.SchemasEntry
+	nil,                                // 134: holdfast.v1.BuiltIn.PropertiesEntry
+	nil,                                // 135: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 136: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 137: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 138: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 139: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 140: holdfast.v1.Error
+	(*Usage)(nil),                      // 141: holdfast.v1.Usage
+	(*Process)(nil),                    // 142: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 143: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 144: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 145: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 146: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 147: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 148: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 149: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	25,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
-	44,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
-	45,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
-	50,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
+	45,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
+	46,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
+	51,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
 	0,   // 4: holdfast.v1.JobSpec.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	34,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
-	36,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
-	40,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
-	38,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	42,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
-	33,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
-	32,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
-	27,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
-	26,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
-	132, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
-	133, // 15: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
-	1,   // 16: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
-	28,  // 17: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
-	29,  // 18: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
-	31,  // 19: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
-	3,   // 20: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
-	2,   // 21: holdfast.v1.OperatorInput.functions:type_name -> holdfast.v1.FunctionKind
-	5,   // 22: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
-	39,  // 23: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
-	37,  // 24: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	4,   // 25: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
-	37,  // 26: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	6,   // 27: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
-	7,   // 28: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	134, // 29: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
-	41,  // 30: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
-	8,   // 31: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	135, // 32: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
-	43,  // 33: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
-	11,  // 34: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
-	9,   // 35: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
-	10,  // 36: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
-	46,  // 37: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
-	47,  // 38: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
-	49,  // 39: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
-	48,  // 40: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	136, // 41: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
-	24,  // 42: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
-	52,  // 43: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
-	15,  // 44: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
-	14,  // 45: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
-	24,  // 46: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	54,  // 47: holdfast.v1.SubmitResponse.guarantees:type_name -> holdfast.v1.SinkGuarantee
-	8,   // 48: holdfast.v1.SinkGuarantee.guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	56,  // 49: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	33,  // 50: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	36,  // 51: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	58,  // 52: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	25,  // 53: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
-	0,   // 54: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	61,  // 55: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
-	12,  // 56: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	64,  // 57: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
-	65,  // 58: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
-	12,  // 59: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
-	16,  // 60: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	80,  // 61: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
-	68,  // 62: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	61,  // 63: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	24,  // 64: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	75,  // 65: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	139, // 66: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	80,  // 67: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	81,  // 68: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	74,  // 69: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	73,  // 70: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	72,  // 71: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	30,  // 72: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	35,  // 73: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	140, // 74: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	141, // 75: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	70,  // 76: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	69,  // 77: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
-	54,  // 78: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
-	71,  // 79: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	17,  // 80: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	139, // 81: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	139, // 82: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	43,  // 83: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
-	13,  // 84: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	82,  // 85: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	79,  // 86: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	77,  // 87: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	76,  // 88: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	78,  // 89: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	30,  // 90: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	142, // 91: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	139, // 92: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	18,  // 93: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	12,  // 94: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	12,  // 95: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	19,  // 96: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	104, // 97: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	139, // 98: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	104, // 99: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	81,  // 100: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	102, // 101: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	104, // 102: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	101, // 103: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	103, // 104: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	103, // 105: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	103, // 106: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	20,  // 107: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	21,  // 108: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	106, // 109: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	139, // 110: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	22,  // 111: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	23,  // 112: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	139, // 113: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	82,  // 114: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	107, // 115: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	105, // 116: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	35,  // 117: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	30,  // 118: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	68,  // 119: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	137, // 120: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	138, // 121: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	126, // 122: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	125, // 123: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	127, // 124: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	82,  // 125: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	129, // 126: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	51,  // 127: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	55,  // 128: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	59,  // 129: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	66,  // 130: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	62,  // 131: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	83,  // 132: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	85,  // 133: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	91,  // 134: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	89,  // 135: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	93,  // 136: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	87,  // 137: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	95,  // 138: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	97,  // 139: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	99,  // 140: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	108, // 141: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	143, // 142: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	144, // 143: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	145, // 144: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	110, // 145: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	112, // 146: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	114, // 147: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	116, // 148: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	118, // 149: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	120, // 150: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	122, // 151: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	123, // 152: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	130, // 153: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	53,  // 154: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	57,  // 155: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	60,  // 156: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	67,  // 157: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	63,  // 158: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	84,  // 159: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	86,  // 160: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	92,  // 161: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	90,  // 162: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	94,  // 163: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	88,  // 164: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	96,  // 165: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	98,  // 166: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	100, // 167: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	109, // 168: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	146, // 169: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	147, // 170: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	148, // 171: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	111, // 172: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	113, // 173: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	115, // 174: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	117, // 175: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	119, // 176: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	121, // 177: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	128, // 178: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	124, // 179: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	131, // 180: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	154, // [154:181] is the sub-list for method output_type
-	127, // [127:154] is the sub-list for method input_type
-	127, // [127:127] is the sub-list for extension type_name
-	127, // [127:127] is the sub-list for extension extendee
-	0,   // [0:127] is the sub-list for field type_name
+	35,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
+	37,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
+	41,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
+	39,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
+	43,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
+	34,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
+	33,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
+	28,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
+	27,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
+	133, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
+	26,  // 15: holdfast.v1.Operator.hold:type_name -> holdfast.v1.Hold
+	134, // 16: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
+	1,   // 17: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
+	29,  // 18: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
+	30,  // 19: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
+	32,  // 20: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
+	3,   // 21: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
+	2,   // 22: holdfast.v1.OperatorInput.functions:type_name -> holdfast.v1.FunctionKind
+	5,   // 23: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
+	40,  // 24: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
+	38,  // 25: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	4,   // 26: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
+	38,  // 27: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	6,   // 28: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
+	7,   // 29: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
+	135, // 30: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	42,  // 31: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
+	8,   // 32: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	136, // 33: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	44,  // 34: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
+	11,  // 35: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
+	9,   // 36: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
+	10,  // 37: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
+	47,  // 38: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
+	48,  // 39: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
+	50,  // 40: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
+	49,  // 41: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
+	137, // 42: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	24,  // 43: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
+	53,  // 44: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
+	15,  // 45: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
+	14,  // 46: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
+	24,  // 47: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
+	55,  // 48: holdfast.v1.SubmitResponse.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	8,   // 49: holdfast.v1.SinkGuarantee.guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	57,  // 50: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	34,  // 51: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	37,  // 52: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	59,  // 53: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	25,  // 54: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	0,   // 55: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
+	62,  // 56: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	12,  // 57: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
+	65,  // 58: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	66,  // 59: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	12,  // 60: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	16,  // 61: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	81,  // 62: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	69,  // 63: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	62,  // 64: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	24,  // 65: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	76,  // 66: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	140, // 67: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	81,  // 68: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	82,  // 69: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	75,  // 70: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	74,  // 71: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	73,  // 72: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	31,  // 73: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	36,  // 74: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	141, // 75: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	142, // 76: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	71,  // 77: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	70,  // 78: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
+	55,  // 79: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	72,  // 80: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	17,  // 81: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	140, // 82: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	140, // 83: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	44,  // 84: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	13,  // 85: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	83,  // 86: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	80,  // 87: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	78,  // 88: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	77,  // 89: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	79,  // 90: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	31,  // 91: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	143, // 92: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	140, // 93: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	18,  // 94: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	12,  // 95: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	12,  // 96: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	19,  // 97: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	105, // 98: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	140, // 99: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	105, // 100: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	82,  // 101: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	103, // 102: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	105, // 103: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	102, // 104: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	104, // 105: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	104, // 106: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	104, // 107: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	20,  // 108: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	21,  // 109: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	107, // 110: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	140, // 111: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	22,  // 112: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	23,  // 113: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	140, // 114: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	83,  // 115: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	108, // 116: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	106, // 117: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	36,  // 118: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	31,  // 119: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	69,  // 120: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	138, // 121: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	139, // 122: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	127, // 123: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	126, // 124: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	128, // 125: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	83,  // 126: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	130, // 127: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	52,  // 128: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	56,  // 129: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	60,  // 130: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	67,  // 131: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	63,  // 132: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	84,  // 133: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	86,  // 134: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	92,  // 135: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	90,  // 136: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	94,  // 137: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	88,  // 138: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	96,  // 139: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	98,  // 140: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	100, // 141: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	109, // 142: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	144, // 143: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	145, // 144: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	146, // 145: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	111, // 146: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	113, // 147: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	115, // 148: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	117, // 149: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	119, // 150: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	121, // 151: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	123, // 152: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	124, // 153: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	131, // 154: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	54,  // 155: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	58,  // 156: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	61,  // 157: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	68,  // 158: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	64,  // 159: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	85,  // 160: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	87,  // 161: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	93,  // 162: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	91,  // 163: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	95,  // 164: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	89,  // 165: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	97,  // 166: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	99,  // 167: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	101, // 168: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	110, // 169: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	147, // 170: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	148, // 171: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	149, // 172: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	112, // 173: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	114, // 174: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	116, // 175: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	118, // 176: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	120, // 177: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	122, // 178: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	129, // 179: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	125, // 180: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	132, // 181: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	155, // [155:182] is the sub-list for method output_type
+	128, // [128:155] is the sub-list for method input_type
+	128, // [128:128] is the sub-list for extension type_name
+	128, // [128:128] is the sub-list for extension extendee
+	0,   // [0:128] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -11510,21 +11605,21 @@ func file_holdfast_v1_job_proto_init() {
 	file_holdfast_v1_error_proto_init()
 	file_holdfast_v1_probe_proto_init()
 	file_holdfast_v1_quota_proto_init()
-	file_holdfast_v1_job_proto_msgTypes[21].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[22].OneofWrappers = []any{
 		(*RestartStrategy_None)(nil),
 		(*RestartStrategy_FixedDelay)(nil),
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[37].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[40].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[45].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[51].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[53].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[58].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[83].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[93].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[102].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[38].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[41].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[46].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[52].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[54].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[59].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[84].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[94].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[103].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -11536,7 +11631,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      24,
-			NumMessages:   115,
+			NumMessages:   116,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -2377,8 +2377,10 @@ type ClosedWindows struct {
 	EndedThroughMs *int64 `protobuf:"zigzag64,3,opt,name=ended_through_ms,json=endedThroughMs,proto3,oneof" json:"ended_through_ms,omitempty"`
 	// Results up to this time may have been emitted by a client without withdrawals, and so cannot be withdrawn.
 	UnstampedThroughMs *int64 `protobuf:"zigzag64,10,opt,name=unstamped_through_ms,json=unstampedThroughMs,proto3,oneof" json:"unstamped_through_ms,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The operator's watermark had jumped to this time on a quiet input. Only nodes read this field.
+	JumpedToMs    *int64 `protobuf:"zigzag64,11,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClosedWindows) Reset() {
@@ -2435,6 +2437,13 @@ func (x *ClosedWindows) GetEndedThroughMs() int64 {
 func (x *ClosedWindows) GetUnstampedThroughMs() int64 {
 	if x != nil && x.UnstampedThroughMs != nil {
 		return *x.UnstampedThroughMs
+	}
+	return 0
+}
+
+func (x *ClosedWindows) GetJumpedToMs() int64 {
+	if x != nil && x.JumpedToMs != nil {
+		return *x.JumpedToMs
 	}
 	return 0
 }
@@ -5219,6 +5228,9 @@ type Watermark struct {
 	// Set if the subtask's state is near its size limit, so the client should stop storing further provisional inputs
 	// separately (docs/internals/protocol.md, 16.8).
 	StateNearLimit bool `protobuf:"varint,20,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`
+	// Only at the end of time, if data time ends too: the data time at which the input ended. Interval joins and as-of joins
+	// keep what a next run needs from this time on (docs/internals/protocol.md, 15.11).
+	JoinDataTimeMs *int64 `protobuf:"zigzag64,21,opt,name=join_data_time_ms,json=joinDataTimeMs,proto3,oneof" json:"join_data_time_ms,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5314,6 +5326,13 @@ func (x *Watermark) GetStateNearLimit() bool {
 		return x.StateNearLimit
 	}
 	return false
+}
+
+func (x *Watermark) GetJoinDataTimeMs() int64 {
+	if x != nil && x.JoinDataTimeMs != nil {
+		return *x.JoinDataTimeMs
+	}
+	return 0
 }
 
 // WatermarkPassed reports that all timers that were due have fired, and that their output is sent.
@@ -5597,16 +5616,19 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\x12 \n" +
 	"\vwithdrawals\x18P \x01(\bR\vwithdrawals\x12&\n" +
 	"\x0fmax_state_bytes\x18Q \x01(\x04R\rmaxStateBytesB\x1a\n" +
-	"\x18_max_out_of_orderness_ms\"\xe5\x01\n" +
+	"\x18_max_out_of_orderness_ms\"\x9d\x02\n" +
 	"\rClosedWindows\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x1d\n" +
 	"\n" +
 	"through_ms\x18\x02 \x01(\x12R\tthroughMs\x12-\n" +
 	"\x10ended_through_ms\x18\x03 \x01(\x12H\x00R\x0eendedThroughMs\x88\x01\x01\x125\n" +
 	"\x14unstamped_through_ms\x18\n" +
-	" \x01(\x12H\x01R\x12unstampedThroughMs\x88\x01\x01B\x13\n" +
+	" \x01(\x12H\x01R\x12unstampedThroughMs\x88\x01\x01\x12%\n" +
+	"\fjumped_to_ms\x18\v \x01(\x12H\x02R\n" +
+	"jumpedToMs\x88\x01\x01B\x13\n" +
 	"\x11_ended_through_msB\x17\n" +
-	"\x15_unstamped_through_ms\"\xcd\x01\n" +
+	"\x15_unstamped_through_msB\x0f\n" +
+	"\r_jumped_to_ms\"\xcd\x01\n" +
 	"\x06EdgeId\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x14\n" +
@@ -5831,7 +5853,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\tunordered\x18\x05 \x01(\bR\tunordered\x12\x16\n" +
 	"\x06vacant\x18\x06 \x01(\bR\x06vacantB\x13\n" +
 	"\x11_max_timestamp_msB\x14\n" +
-	"\x12_data_timestamp_ms\"\xdc\x02\n" +
+	"\x12_data_timestamp_ms\"\xa2\x03\n" +
 	"\tWatermark\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
@@ -5842,9 +5864,11 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"dataTimeMs\x88\x01\x01\x12%\n" +
 	"\x0etables_loading\x18\a \x01(\bR\rtablesLoading\x12!\n" +
 	"\ftables_ended\x18\b \x01(\bR\vtablesEnded\x12(\n" +
-	"\x10state_near_limit\x18\x14 \x01(\bR\x0estateNearLimitB\x11\n" +
+	"\x10state_near_limit\x18\x14 \x01(\bR\x0estateNearLimit\x12.\n" +
+	"\x11join_data_time_ms\x18\x15 \x01(\x12H\x02R\x0ejoinDataTimeMs\x88\x01\x01B\x11\n" +
 	"\x0f_time_at_end_msB\x0f\n" +
-	"\r_data_time_ms\"\xc5\x01\n" +
+	"\r_data_time_msB\x14\n" +
+	"\x12_join_data_time_ms\"\xc5\x01\n" +
 	"\x0fWatermarkPassed\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +

@@ -319,7 +319,7 @@ class JobSpec(_message.Message):
     def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ..., strict_time: _Optional[bool] = ..., max_idle_lag_ms: _Optional[int] = ...) -> None: ...
 
 class Operator(_message.Message):
-    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in", "schemas")
+    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in", "schemas", "hold")
     class SchemasEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -344,6 +344,7 @@ class Operator(_message.Message):
     DEFINITION_FIELD_NUMBER: _ClassVar[int]
     BUILT_IN_FIELD_NUMBER: _ClassVar[int]
     SCHEMAS_FIELD_NUMBER: _ClassVar[int]
+    HOLD_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     parallelism: int
@@ -361,7 +362,16 @@ class Operator(_message.Message):
     definition: OperatorDefinition
     built_in: BuiltIn
     schemas: _containers.ScalarMap[str, str]
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    hold: Hold
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., hold: _Optional[_Union[Hold, _Mapping]] = ...) -> None: ...
+
+class Hold(_message.Message):
+    __slots__ = ("longest_wait_ms", "implicit")
+    LONGEST_WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    IMPLICIT_FIELD_NUMBER: _ClassVar[int]
+    longest_wait_ms: int
+    implicit: bool
+    def __init__(self, longest_wait_ms: _Optional[int] = ..., implicit: _Optional[bool] = ...) -> None: ...
 
 class BuiltIn(_message.Message):
     __slots__ = ("name", "properties")
@@ -379,7 +389,7 @@ class BuiltIn(_message.Message):
     def __init__(self, name: _Optional[str] = ..., properties: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class OperatorDefinition(_message.Message):
-    __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states", "withdraws", "data_time_lag_ms")
+    __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states", "withdraws", "data_time_lag_ms", "right_outer")
     KIND_FIELD_NUMBER: _ClassVar[int]
     WINDOWS_FIELD_NUMBER: _ClassVar[int]
     AGGREGATES_FIELD_NUMBER: _ClassVar[int]
@@ -392,6 +402,7 @@ class OperatorDefinition(_message.Message):
     WRAPPED_STATES_FIELD_NUMBER: _ClassVar[int]
     WITHDRAWS_FIELD_NUMBER: _ClassVar[int]
     DATA_TIME_LAG_MS_FIELD_NUMBER: _ClassVar[int]
+    RIGHT_OUTER_FIELD_NUMBER: _ClassVar[int]
     kind: OperatorKind
     windows: WindowDefinition
     aggregates: _containers.RepeatedCompositeFieldContainer[AggregateDefinition]
@@ -404,7 +415,8 @@ class OperatorDefinition(_message.Message):
     wrapped_states: _containers.RepeatedScalarFieldContainer[str]
     withdraws: bool
     data_time_lag_ms: int
-    def __init__(self, kind: _Optional[_Union[OperatorKind, str]] = ..., windows: _Optional[_Union[WindowDefinition, _Mapping]] = ..., aggregates: _Optional[_Iterable[_Union[AggregateDefinition, _Mapping]]] = ..., allowed_lateness_ms: _Optional[int] = ..., late_output: _Optional[bool] = ..., early_results_ms: _Optional[int] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., left_outer: _Optional[bool] = ..., wrapped_states: _Optional[_Iterable[str]] = ..., withdraws: _Optional[bool] = ..., data_time_lag_ms: _Optional[int] = ...) -> None: ...
+    right_outer: bool
+    def __init__(self, kind: _Optional[_Union[OperatorKind, str]] = ..., windows: _Optional[_Union[WindowDefinition, _Mapping]] = ..., aggregates: _Optional[_Iterable[_Union[AggregateDefinition, _Mapping]]] = ..., allowed_lateness_ms: _Optional[int] = ..., late_output: _Optional[bool] = ..., early_results_ms: _Optional[int] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., left_outer: _Optional[bool] = ..., wrapped_states: _Optional[_Iterable[str]] = ..., withdraws: _Optional[bool] = ..., data_time_lag_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ...) -> None: ...
 
 class WindowDefinition(_message.Message):
     __slots__ = ("size_ms", "slide_ms", "offset_ms", "time_zone", "gap_ms", "count", "count_slide", "processing_time", "months")
@@ -1602,7 +1614,7 @@ class SubtaskAck(_message.Message):
     def __init__(self, subtask_id: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., fencing_token: _Optional[int] = ..., acked_ms: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., state_bytes: _Optional[int] = ..., flushed_bytes: _Optional[int] = ..., times: _Optional[_Union[SubtaskCheckpointTimes, _Mapping]] = ..., handles: _Optional[_Iterable[_Union[StateHandle, _Mapping]]] = ..., uploaded_bytes: _Optional[int] = ..., output_records: _Optional[int] = ..., output_bytes: _Optional[int] = ..., in_flight_bytes: _Optional[int] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class SubtaskCheckpointTimes(_message.Message):
-    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms", "passed_watermark_ms", "passed_idle", "data_time_ms", "passed_data_time_ms", "passed_settled", "passed_vacant", "ended_through_ms", "kept")
+    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms", "passed_watermark_ms", "passed_idle", "data_time_ms", "passed_data_time_ms", "passed_settled", "passed_vacant", "ended_through_ms", "kept", "jumped_to_ms")
     START_DELAY_US_FIELD_NUMBER: _ClassVar[int]
     SYNC_US_FIELD_NUMBER: _ClassVar[int]
     ASYNC_US_FIELD_NUMBER: _ClassVar[int]
@@ -1616,6 +1628,7 @@ class SubtaskCheckpointTimes(_message.Message):
     PASSED_VACANT_FIELD_NUMBER: _ClassVar[int]
     ENDED_THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
+    JUMPED_TO_MS_FIELD_NUMBER: _ClassVar[int]
     start_delay_us: int
     sync_us: int
     async_us: int
@@ -1629,7 +1642,8 @@ class SubtaskCheckpointTimes(_message.Message):
     passed_vacant: bool
     ended_through_ms: int
     kept: bool
-    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ..., passed_watermark_ms: _Optional[int] = ..., passed_idle: _Optional[bool] = ..., data_time_ms: _Optional[int] = ..., passed_data_time_ms: _Optional[int] = ..., passed_settled: _Optional[bool] = ..., passed_vacant: _Optional[bool] = ..., ended_through_ms: _Optional[int] = ..., kept: _Optional[bool] = ...) -> None: ...
+    jumped_to_ms: int
+    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ..., passed_watermark_ms: _Optional[int] = ..., passed_idle: _Optional[bool] = ..., data_time_ms: _Optional[int] = ..., passed_data_time_ms: _Optional[int] = ..., passed_settled: _Optional[bool] = ..., passed_vacant: _Optional[bool] = ..., ended_through_ms: _Optional[int] = ..., kept: _Optional[bool] = ..., jumped_to_ms: _Optional[int] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ("job",)

@@ -262,7 +262,7 @@ class End(_message.Message):
     def __init__(self, exit_status: _Optional[int] = ..., message: _Optional[str] = ..., reason: _Optional[str] = ..., job_status: _Optional[str] = ...) -> None: ...
 
 class Plan(_message.Message):
-    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows", "host", "pid", "reports", "withdrawals")
+    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows", "host", "pid", "reports", "withdrawals", "holds")
     class SettingsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -294,6 +294,7 @@ class Plan(_message.Message):
     PID_FIELD_NUMBER: _ClassVar[int]
     REPORTS_FIELD_NUMBER: _ClassVar[int]
     WITHDRAWALS_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     steps: _containers.RepeatedCompositeFieldContainer[Step]
     settings: _containers.ScalarMap[str, str]
@@ -311,7 +312,8 @@ class Plan(_message.Message):
     pid: int
     reports: bool
     withdrawals: bool
-    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ..., host: _Optional[str] = ..., pid: _Optional[int] = ..., reports: _Optional[bool] = ..., withdrawals: _Optional[bool] = ...) -> None: ...
+    holds: bool
+    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ..., host: _Optional[str] = ..., pid: _Optional[int] = ..., reports: _Optional[bool] = ..., withdrawals: _Optional[bool] = ..., holds: _Optional[bool] = ...) -> None: ...
 
 class SubmittedJob(_message.Message):
     __slots__ = ("job_id", "slots")
@@ -322,7 +324,7 @@ class SubmittedJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., slots: _Optional[int] = ...) -> None: ...
 
 class Step(_message.Message):
-    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "schemas", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink", "connector_source", "program_source", "connector_sink", "final", "built_in")
+    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "schemas", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink", "connector_source", "program_source", "connector_sink", "final", "built_in", "outer_join")
     class SchemasEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -350,6 +352,7 @@ class Step(_message.Message):
     CONNECTOR_SINK_FIELD_NUMBER: _ClassVar[int]
     FINAL_FIELD_NUMBER: _ClassVar[int]
     BUILT_IN_FIELD_NUMBER: _ClassVar[int]
+    OUTER_JOIN_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     inputs: _containers.RepeatedCompositeFieldContainer[Input]
@@ -370,7 +373,8 @@ class Step(_message.Message):
     connector_sink: ConnectorSink
     final: Final
     built_in: BuiltIn
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ..., connector_source: _Optional[_Union[ConnectorSource, _Mapping]] = ..., program_source: _Optional[_Union[ProgramSource, _Mapping]] = ..., connector_sink: _Optional[_Union[ConnectorSink, _Mapping]] = ..., final: _Optional[_Union[Final, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ...) -> None: ...
+    outer_join: Join
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ..., connector_source: _Optional[_Union[ConnectorSource, _Mapping]] = ..., program_source: _Optional[_Union[ProgramSource, _Mapping]] = ..., connector_sink: _Optional[_Union[ConnectorSink, _Mapping]] = ..., final: _Optional[_Union[Final, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., outer_join: _Optional[_Union[Join, _Mapping]] = ...) -> None: ...
 
 class BuiltIn(_message.Message):
     __slots__ = ("name", "properties", "assigner", "allowed_lateness_ms", "early_results_ms")
@@ -418,20 +422,22 @@ class RecordErrors(_message.Message):
     def __init__(self, action: _Optional[str] = ..., dead_letter_topic: _Optional[str] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., initial_backoff_ms: _Optional[int] = ..., max_backoff_ms: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ...) -> None: ...
 
 class Input(_message.Message):
-    __slots__ = ("step", "output", "partitioning", "key_type", "argument", "functions")
+    __slots__ = ("step", "output", "partitioning", "key_type", "argument", "functions", "revisions")
     STEP_FIELD_NUMBER: _ClassVar[int]
     OUTPUT_FIELD_NUMBER: _ClassVar[int]
     PARTITIONING_FIELD_NUMBER: _ClassVar[int]
     KEY_TYPE_FIELD_NUMBER: _ClassVar[int]
     ARGUMENT_FIELD_NUMBER: _ClassVar[int]
     FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
+    REVISIONS_FIELD_NUMBER: _ClassVar[int]
     step: int
     output: int
     partitioning: Partitioning
     key_type: str
     argument: int
     functions: _containers.RepeatedScalarFieldContainer[FunctionKind]
-    def __init__(self, step: _Optional[int] = ..., output: _Optional[int] = ..., partitioning: _Optional[_Union[Partitioning, str]] = ..., key_type: _Optional[str] = ..., argument: _Optional[int] = ..., functions: _Optional[_Iterable[_Union[FunctionKind, str]]] = ...) -> None: ...
+    revisions: bool
+    def __init__(self, step: _Optional[int] = ..., output: _Optional[int] = ..., partitioning: _Optional[_Union[Partitioning, str]] = ..., key_type: _Optional[str] = ..., argument: _Optional[int] = ..., functions: _Optional[_Iterable[_Union[FunctionKind, str]]] = ..., revisions: _Optional[bool] = ...) -> None: ...
 
 class KafkaSource(_message.Message):
     __slots__ = ("topics", "topic_pattern", "properties", "start", "stop", "watermarks", "with_keys", "with_headers", "with_positions", "with_timestamps")
@@ -651,7 +657,7 @@ class WindowAssigner(_message.Message):
     def __init__(self, size_ms: _Optional[int] = ..., slide_ms: _Optional[int] = ..., offset_ms: _Optional[int] = ..., time_zone: _Optional[str] = ..., gap_ms: _Optional[int] = ..., count: _Optional[int] = ..., count_slide: _Optional[int] = ..., processing_time: _Optional[bool] = ..., months: _Optional[int] = ...) -> None: ...
 
 class Join(_message.Message):
-    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms", "merges_rows", "allowed_lateness_ms")
+    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms", "merges_rows", "allowed_lateness_ms", "right_outer")
     KIND_FIELD_NUMBER: _ClassVar[int]
     LEFT_OUTER_FIELD_NUMBER: _ClassVar[int]
     LEFT_TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -661,6 +667,7 @@ class Join(_message.Message):
     UPPER_MS_FIELD_NUMBER: _ClassVar[int]
     MERGES_ROWS_FIELD_NUMBER: _ClassVar[int]
     ALLOWED_LATENESS_MS_FIELD_NUMBER: _ClassVar[int]
+    RIGHT_OUTER_FIELD_NUMBER: _ClassVar[int]
     kind: JoinKind
     left_outer: bool
     left_type: str
@@ -670,7 +677,8 @@ class Join(_message.Message):
     upper_ms: int
     merges_rows: bool
     allowed_lateness_ms: int
-    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., merges_rows: _Optional[bool] = ..., allowed_lateness_ms: _Optional[int] = ...) -> None: ...
+    right_outer: bool
+    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., merges_rows: _Optional[bool] = ..., allowed_lateness_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ...) -> None: ...
 
 class Elsewhere(_message.Message):
     __slots__ = ("input_type", "output_type", "states", "timers")

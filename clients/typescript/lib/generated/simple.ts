@@ -177,6 +177,7 @@ export interface Plan {
   pid: number;
   reports: boolean;
   withdrawals: boolean;
+  holds: boolean;
 }
 
 export interface Plan_SettingsEntry {
@@ -215,6 +216,7 @@ export interface Step {
   connectorSink?: ConnectorSink | undefined;
   final?: Final | undefined;
   builtIn?: BuiltIn | undefined;
+  outerJoin?: Join | undefined;
 }
 
 export interface Step_SchemasEntry {
@@ -256,6 +258,7 @@ export interface Input {
   keyType: string;
   argument: number;
   functions: FunctionKind[];
+  revisions: boolean;
 }
 
 export interface KafkaSource {
@@ -392,6 +395,7 @@ export interface Join {
   upperMs: bigint;
   mergesRows: boolean;
   allowedLatenessMs: bigint;
+  rightOuter: boolean;
 }
 
 export interface Elsewhere {
@@ -1715,6 +1719,7 @@ function createBasePlan(): Plan {
     pid: 0,
     reports: false,
     withdrawals: false,
+    holds: false,
   };
 }
 
@@ -1770,6 +1775,9 @@ export const Plan: MessageFns<Plan> = {
     }
     if (message.withdrawals !== false) {
       writer.uint32(160).bool(message.withdrawals);
+    }
+    if (message.holds !== false) {
+      writer.uint32(168).bool(message.holds);
     }
     return writer;
   },
@@ -1929,6 +1937,14 @@ export const Plan: MessageFns<Plan> = {
             message.withdrawals = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.holds = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1985,6 +2001,7 @@ export const Plan: MessageFns<Plan> = {
     message.pid = object.pid ?? 0;
     message.reports = object.reports ?? false;
     message.withdrawals = object.withdrawals ?? false;
+    message.holds = object.holds ?? false;
     return message;
   },
 };
@@ -2212,6 +2229,7 @@ function createBaseStep(): Step {
     connectorSink: undefined,
     final: undefined,
     builtIn: undefined,
+    outerJoin: undefined,
   };
 }
 
@@ -2276,6 +2294,9 @@ export const Step: MessageFns<Step> = {
     }
     if (message.builtIn !== undefined) {
       BuiltIn.encode(message.builtIn, writer.uint32(170).fork()).join();
+    }
+    if (message.outerJoin !== undefined) {
+      Join.encode(message.outerJoin, writer.uint32(178).fork()).join();
     }
     return writer;
   },
@@ -2456,6 +2477,14 @@ export const Step: MessageFns<Step> = {
             message.builtIn = BuiltIn.decode(reader, reader.uint32());
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.outerJoin = Join.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2522,6 +2551,9 @@ export const Step: MessageFns<Step> = {
     message.final = (object.final !== undefined && object.final !== null) ? Final.fromPartial(object.final) : undefined;
     message.builtIn = (object.builtIn !== undefined && object.builtIn !== null)
       ? BuiltIn.fromPartial(object.builtIn)
+      : undefined;
+    message.outerJoin = (object.outerJoin !== undefined && object.outerJoin !== null)
+      ? Join.fromPartial(object.outerJoin)
       : undefined;
     return message;
   },
@@ -3000,7 +3032,7 @@ export const RecordErrors: MessageFns<RecordErrors> = {
 };
 
 function createBaseInput(): Input {
-  return { step: 0, output: 0, partitioning: 0, keyType: "", argument: 0, functions: [] };
+  return { step: 0, output: 0, partitioning: 0, keyType: "", argument: 0, functions: [], revisions: false };
 }
 
 export const Input: MessageFns<Input> = {
@@ -3026,6 +3058,9 @@ export const Input: MessageFns<Input> = {
         writer.int32(v);
       }
       writer.join();
+    }
+    if (message.revisions !== false) {
+      writer.uint32(56).bool(message.revisions);
     }
     return writer;
   },
@@ -3101,6 +3136,14 @@ export const Input: MessageFns<Input> = {
 
             break;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.revisions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3124,6 +3167,7 @@ export const Input: MessageFns<Input> = {
     message.keyType = object.keyType ?? "";
     message.argument = object.argument ?? 0;
     message.functions = object.functions?.map((e) => e) || [];
+    message.revisions = object.revisions ?? false;
     return message;
   },
 };
@@ -4888,6 +4932,7 @@ function createBaseJoin(): Join {
     upperMs: 0n,
     mergesRows: false,
     allowedLatenessMs: 0n,
+    rightOuter: false,
   };
 }
 
@@ -4928,6 +4973,9 @@ export const Join: MessageFns<Join> = {
         throw new globalThis.Error("value provided for field message.allowedLatenessMs of type uint64 too large");
       }
       writer.uint32(72).uint64(message.allowedLatenessMs);
+    }
+    if (message.rightOuter !== false) {
+      writer.uint32(80).bool(message.rightOuter);
     }
     return writer;
   },
@@ -5017,6 +5065,14 @@ export const Join: MessageFns<Join> = {
             message.allowedLatenessMs = reader.uint64() as bigint;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.rightOuter = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5047,6 +5103,7 @@ export const Join: MessageFns<Join> = {
     message.allowedLatenessMs = (object.allowedLatenessMs !== undefined && object.allowedLatenessMs !== null)
       ? BigInt(object.allowedLatenessMs)
       : 0n;
+    message.rightOuter = object.rightOuter ?? false;
     return message;
   },
 };

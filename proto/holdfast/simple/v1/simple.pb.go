@@ -1517,7 +1517,10 @@ type Plan struct {
 	// The program answers ReportWanted and Call.peeks.
 	Reports bool `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`
 	// Provisional results are withdrawn (S31). Without this, the job keeps the rules of release 0.2.0.
-	Withdrawals   bool `protobuf:"varint,20,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
+	Withdrawals bool `protobuf:"varint,20,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
+	// Keyed functions, asynchronous calls and count windows get each result once, and the time of functions waits after a hold
+	// (S31). It needs `withdrawals`. Without this, the job keeps the rules of release 0.3.0.
+	Holds         bool `protobuf:"varint,21,opt,name=holds,proto3" json:"holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1671,6 +1674,13 @@ func (x *Plan) GetWithdrawals() bool {
 	return false
 }
 
+func (x *Plan) GetHolds() bool {
+	if x != nil {
+		return x.Holds
+	}
+	return false
+}
+
 // SubmittedJob holds the answer of JobService.Submit.
 type SubmittedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1758,6 +1768,7 @@ type Step struct {
 	//	*Step_ConnectorSink
 	//	*Step_Final
 	//	*Step_BuiltIn
+	//	*Step_OuterJoin
 	Kind          isStep_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1964,6 +1975,15 @@ func (x *Step) GetBuiltIn() *BuiltIn {
 	return nil
 }
 
+func (x *Step) GetOuterJoin() *Join {
+	if x != nil {
+		if x, ok := x.Kind.(*Step_OuterJoin); ok {
+			return x.OuterJoin
+		}
+	}
+	return nil
+}
+
 type isStep_Kind interface {
 	isStep_Kind()
 }
@@ -2016,6 +2036,11 @@ type Step_BuiltIn struct {
 	BuiltIn *BuiltIn `protobuf:"bytes,21,opt,name=built_in,json=builtIn,proto3,oneof"`
 }
 
+type Step_OuterJoin struct {
+	// Like `join`. Clients use it for a join with right_outer, so that a node that does not know that field refuses the plan.
+	OuterJoin *Join `protobuf:"bytes,22,opt,name=outer_join,json=outerJoin,proto3,oneof"`
+}
+
 func (*Step_KafkaSource) isStep_Kind() {}
 
 func (*Step_GivenSource) isStep_Kind() {}
@@ -2039,6 +2064,8 @@ func (*Step_ConnectorSink) isStep_Kind() {}
 func (*Step_Final) isStep_Kind() {}
 
 func (*Step_BuiltIn) isStep_Kind() {}
+
+func (*Step_OuterJoin) isStep_Kind() {}
 
 // BuiltIn is an operator that the nodes know by its name (S32). It takes one keyed argument. Each value that it takes or emits is a list:
 // a value of the program, followed by the fields that the operator defines.
@@ -2278,7 +2305,9 @@ type Input struct {
 	Argument uint32 `protobuf:"varint,5,opt,name=argument,proto3" json:"argument,omitempty"`
 	// The kinds of the program's functions that the records have passed in that step. With them, the node warns of functions that
 	// do not follow the updates and deletes of a table.
-	Functions     []FunctionKind `protobuf:"varint,6,rep,packed,name=functions,proto3,enum=holdfast.simple.v1.FunctionKind" json:"functions,omitempty"`
+	Functions []FunctionKind `protobuf:"varint,6,rep,packed,name=functions,proto3,enum=holdfast.simple.v1.FunctionKind" json:"functions,omitempty"`
+	// The step wants each version of a provisional result at once, despite Plan.holds.
+	Revisions     bool `protobuf:"varint,7,opt,name=revisions,proto3" json:"revisions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2353,6 +2382,13 @@ func (x *Input) GetFunctions() []FunctionKind {
 		return x.Functions
 	}
 	return nil
+}
+
+func (x *Input) GetRevisions() bool {
+	if x != nil {
+		return x.Revisions
+	}
+	return false
 }
 
 // KafkaSource reads topics. Its records have their values, and what the with_ fields ask for.
@@ -3452,8 +3488,10 @@ type Join struct {
 	// For WINDOW: how long a window is kept after its end. A record that arrives meanwhile makes the window emit all its pairs again.
 	// From cluster version 11 on.
 	AllowedLatenessMs uint64 `protobuf:"varint,9,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// A right record that can no longer find a partner is emitted too. From cluster version 12 on.
+	RightOuter    bool `protobuf:"varint,10,opt,name=right_outer,json=rightOuter,proto3" json:"right_outer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Join) Reset() {
@@ -3547,6 +3585,13 @@ func (x *Join) GetAllowedLatenessMs() uint64 {
 		return x.AllowedLatenessMs
 	}
 	return 0
+}
+
+func (x *Join) GetRightOuter() bool {
+	if x != nil {
+		return x.RightOuter
+	}
+	return false
 }
 
 // Elsewhere is a function that another program attaches (S17).
@@ -5533,7 +5578,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
-	"job_status\x18\x04 \x01(\tR\tjobStatus\"\xbc\x06\n" +
+	"job_status\x18\x04 \x01(\tR\tjobStatus\"\xd2\x06\n" +
 	"\x04Plan\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12.\n" +
 	"\x05steps\x18\x02 \x03(\v2\x18.holdfast.simple.v1.StepR\x05steps\x12B\n" +
@@ -5553,7 +5598,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x04host\x18\x0e \x01(\tR\x04host\x12\x10\n" +
 	"\x03pid\x18\x0f \x01(\rR\x03pid\x12\x18\n" +
 	"\areports\x18\x10 \x01(\bR\areports\x12 \n" +
-	"\vwithdrawals\x18\x14 \x01(\bR\vwithdrawals\x1a;\n" +
+	"\vwithdrawals\x18\x14 \x01(\bR\vwithdrawals\x12\x14\n" +
+	"\x05holds\x18\x15 \x01(\bR\x05holds\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -5562,7 +5608,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\";\n" +
 	"\fSubmittedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n" +
-	"\x05slots\x18\x02 \x01(\rR\x05slots\"\x8d\t\n" +
+	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xc8\t\n" +
 	"\x04Step\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
@@ -5585,7 +5631,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x0eprogram_source\x18\x12 \x01(\v2!.holdfast.simple.v1.ProgramSourceH\x00R\rprogramSource\x12J\n" +
 	"\x0econnector_sink\x18\x13 \x01(\v2!.holdfast.simple.v1.ConnectorSinkH\x00R\rconnectorSink\x121\n" +
 	"\x05final\x18\x14 \x01(\v2\x19.holdfast.simple.v1.FinalH\x00R\x05final\x128\n" +
-	"\bbuilt_in\x18\x15 \x01(\v2\x1b.holdfast.simple.v1.BuiltInH\x00R\abuiltIn\x1a:\n" +
+	"\bbuilt_in\x18\x15 \x01(\v2\x1b.holdfast.simple.v1.BuiltInH\x00R\abuiltIn\x129\n" +
+	"\n" +
+	"outer_join\x18\x16 \x01(\v2\x18.holdfast.simple.v1.JoinH\x00R\touterJoin\x1a:\n" +
 	"\fSchemasEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x06\n" +
@@ -5611,14 +5659,15 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x0emax_backoff_ms\x18\x05 \x01(\x04R\fmaxBackoffMs\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x06 \x01(\x04R\ttimeoutMs\x12K\n" +
-	"\x10dead_letter_rows\x18\a \x01(\v2!.holdfast.simple.v1.ConnectorSinkR\x0edeadLetterRows\"\xf0\x01\n" +
+	"\x10dead_letter_rows\x18\a \x01(\v2!.holdfast.simple.v1.ConnectorSinkR\x0edeadLetterRows\"\x8e\x02\n" +
 	"\x05Input\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\rR\x04step\x12\x16\n" +
 	"\x06output\x18\x02 \x01(\rR\x06output\x12D\n" +
 	"\fpartitioning\x18\x03 \x01(\x0e2 .holdfast.simple.v1.PartitioningR\fpartitioning\x12\x19\n" +
 	"\bkey_type\x18\x04 \x01(\tR\akeyType\x12\x1a\n" +
 	"\bargument\x18\x05 \x01(\rR\bargument\x12>\n" +
-	"\tfunctions\x18\x06 \x03(\x0e2 .holdfast.simple.v1.FunctionKindR\tfunctions\"\x8e\x04\n" +
+	"\tfunctions\x18\x06 \x03(\x0e2 .holdfast.simple.v1.FunctionKindR\tfunctions\x12\x1c\n" +
+	"\trevisions\x18\a \x01(\bR\trevisions\"\x8e\x04\n" +
 	"\vKafkaSource\x12\x16\n" +
 	"\x06topics\x18\x01 \x03(\tR\x06topics\x12#\n" +
 	"\rtopic_pattern\x18\x02 \x01(\tR\ftopicPattern\x12O\n" +
@@ -5737,7 +5786,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\vcount_slide\x18\a \x01(\rR\n" +
 	"countSlide\x12'\n" +
 	"\x0fprocessing_time\x18\b \x01(\bR\x0eprocessingTime\x12\x16\n" +
-	"\x06months\x18\t \x01(\rR\x06months\"\xda\x02\n" +
+	"\x06months\x18\t \x01(\rR\x06months\"\xfb\x02\n" +
 	"\x04Join\x120\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1c.holdfast.simple.v1.JoinKindR\x04kind\x12\x1d\n" +
 	"\n" +
@@ -5750,7 +5799,10 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\bupper_ms\x18\a \x01(\x03R\aupperMs\x12\x1f\n" +
 	"\vmerges_rows\x18\b \x01(\bR\n" +
 	"mergesRows\x12.\n" +
-	"\x13allowed_lateness_ms\x18\t \x01(\x04R\x11allowedLatenessMs\"\x96\x01\n" +
+	"\x13allowed_lateness_ms\x18\t \x01(\x04R\x11allowedLatenessMs\x12\x1f\n" +
+	"\vright_outer\x18\n" +
+	" \x01(\bR\n" +
+	"rightOuter\"\x96\x01\n" +
 	"\tElsewhere\x12\x1d\n" +
 	"\n" +
 	"input_type\x18\x01 \x01(\tR\tinputType\x12\x1f\n" +
@@ -6098,113 +6150,114 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	nil,                     // 71: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
-	20, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
-	50, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
-	10, // 2: holdfast.simple.v1.RunRequest.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
-	11, // 3: holdfast.simple.v1.RunRequest.stop:type_name -> holdfast.simple.v1.Stop
-	14, // 4: holdfast.simple.v1.RunRequest.report:type_name -> holdfast.simple.v1.Report
-	44, // 5: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
-	10, // 6: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
-	12, // 7: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
-	19, // 8: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
-	48, // 9: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
-	13, // 10: holdfast.simple.v1.RunResponse.report_wanted:type_name -> holdfast.simple.v1.ReportWanted
-	15, // 11: holdfast.simple.v1.Report.functions:type_name -> holdfast.simple.v1.FunctionReport
-	12, // 12: holdfast.simple.v1.Report.log_lines:type_name -> holdfast.simple.v1.Log
-	16, // 13: holdfast.simple.v1.FunctionReport.metrics:type_name -> holdfast.simple.v1.Metric
-	17, // 14: holdfast.simple.v1.Metric.histogram:type_name -> holdfast.simple.v1.Buckets
-	22, // 15: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	61, // 16: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	62, // 17: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
-	40, // 18: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	21, // 19: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
-	41, // 20: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
-	26, // 21: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
-	25, // 22: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
-	63, // 23: holdfast.simple.v1.Step.schemas:type_name -> holdfast.simple.v1.Step.SchemasEntry
-	27, // 24: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
-	30, // 25: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
-	34, // 26: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
-	36, // 27: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
-	38, // 28: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
-	39, // 29: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
-	40, // 30: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
-	31, // 31: holdfast.simple.v1.Step.connector_source:type_name -> holdfast.simple.v1.ConnectorSource
-	32, // 32: holdfast.simple.v1.Step.program_source:type_name -> holdfast.simple.v1.ProgramSource
-	41, // 33: holdfast.simple.v1.Step.connector_sink:type_name -> holdfast.simple.v1.ConnectorSink
-	24, // 34: holdfast.simple.v1.Step.final:type_name -> holdfast.simple.v1.Final
-	23, // 35: holdfast.simple.v1.Step.built_in:type_name -> holdfast.simple.v1.BuiltIn
-	64, // 36: holdfast.simple.v1.BuiltIn.properties:type_name -> holdfast.simple.v1.BuiltIn.PropertiesEntry
-	37, // 37: holdfast.simple.v1.BuiltIn.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	40, // 38: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	41, // 39: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
-	1,  // 40: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	0,  // 41: holdfast.simple.v1.Input.functions:type_name -> holdfast.simple.v1.FunctionKind
-	65, // 42: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
-	28, // 43: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
-	28, // 44: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
-	33, // 45: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	29, // 46: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
-	43, // 47: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
-	33, // 48: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	66, // 49: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
-	33, // 50: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	33, // 51: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	35, // 52: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
-	35, // 53: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
-	2,  // 54: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	67, // 55: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
-	37, // 56: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	3,  // 57: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
-	4,  // 58: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
-	37, // 59: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	35, // 60: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	68, // 61: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	69, // 62: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
-	42, // 63: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
-	42, // 64: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
-	42, // 65: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
-	42, // 66: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
-	42, // 67: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
-	42, // 68: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
-	5,  // 69: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
-	49, // 70: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
-	43, // 71: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
-	42, // 72: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
-	42, // 73: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
-	47, // 74: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
-	45, // 75: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
-	70, // 76: holdfast.simple.v1.Call.peeks:type_name -> holdfast.simple.v1.Call.PeeksEntry
-	71, // 77: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
-	51, // 78: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
-	52, // 79: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
-	53, // 80: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
-	54, // 81: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
-	47, // 82: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
-	46, // 83: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
-	18, // 84: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
-	50, // 85: holdfast.simple.v1.Answer.next:type_name -> holdfast.simple.v1.Answer
-	43, // 86: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	6,  // 87: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	42, // 88: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	42, // 89: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	7,  // 90: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	42, // 91: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	56, // 92: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
-	43, // 93: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
-	35, // 94: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
-	60, // 95: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
-	8,  // 96: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	55, // 97: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
-	58, // 98: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
-	9,  // 99: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	57, // 100: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
-	59, // 101: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
-	99, // [99:102] is the sub-list for method output_type
-	96, // [96:99] is the sub-list for method input_type
-	96, // [96:96] is the sub-list for extension type_name
-	96, // [96:96] is the sub-list for extension extendee
-	0,  // [0:96] is the sub-list for field type_name
+	20,  // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
+	50,  // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
+	10,  // 2: holdfast.simple.v1.RunRequest.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
+	11,  // 3: holdfast.simple.v1.RunRequest.stop:type_name -> holdfast.simple.v1.Stop
+	14,  // 4: holdfast.simple.v1.RunRequest.report:type_name -> holdfast.simple.v1.Report
+	44,  // 5: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
+	10,  // 6: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
+	12,  // 7: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
+	19,  // 8: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
+	48,  // 9: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
+	13,  // 10: holdfast.simple.v1.RunResponse.report_wanted:type_name -> holdfast.simple.v1.ReportWanted
+	15,  // 11: holdfast.simple.v1.Report.functions:type_name -> holdfast.simple.v1.FunctionReport
+	12,  // 12: holdfast.simple.v1.Report.log_lines:type_name -> holdfast.simple.v1.Log
+	16,  // 13: holdfast.simple.v1.FunctionReport.metrics:type_name -> holdfast.simple.v1.Metric
+	17,  // 14: holdfast.simple.v1.Metric.histogram:type_name -> holdfast.simple.v1.Buckets
+	22,  // 15: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
+	61,  // 16: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	62,  // 17: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	40,  // 18: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	21,  // 19: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
+	41,  // 20: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	26,  // 21: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
+	25,  // 22: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
+	63,  // 23: holdfast.simple.v1.Step.schemas:type_name -> holdfast.simple.v1.Step.SchemasEntry
+	27,  // 24: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
+	30,  // 25: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
+	34,  // 26: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
+	36,  // 27: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
+	38,  // 28: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
+	39,  // 29: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
+	40,  // 30: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
+	31,  // 31: holdfast.simple.v1.Step.connector_source:type_name -> holdfast.simple.v1.ConnectorSource
+	32,  // 32: holdfast.simple.v1.Step.program_source:type_name -> holdfast.simple.v1.ProgramSource
+	41,  // 33: holdfast.simple.v1.Step.connector_sink:type_name -> holdfast.simple.v1.ConnectorSink
+	24,  // 34: holdfast.simple.v1.Step.final:type_name -> holdfast.simple.v1.Final
+	23,  // 35: holdfast.simple.v1.Step.built_in:type_name -> holdfast.simple.v1.BuiltIn
+	38,  // 36: holdfast.simple.v1.Step.outer_join:type_name -> holdfast.simple.v1.Join
+	64,  // 37: holdfast.simple.v1.BuiltIn.properties:type_name -> holdfast.simple.v1.BuiltIn.PropertiesEntry
+	37,  // 38: holdfast.simple.v1.BuiltIn.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	40,  // 39: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	41,  // 40: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	1,   // 41: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
+	0,   // 42: holdfast.simple.v1.Input.functions:type_name -> holdfast.simple.v1.FunctionKind
+	65,  // 43: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	28,  // 44: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
+	28,  // 45: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
+	33,  // 46: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	29,  // 47: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
+	43,  // 48: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
+	33,  // 49: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	66,  // 50: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	33,  // 51: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	33,  // 52: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	35,  // 53: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
+	35,  // 54: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
+	2,   // 55: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
+	67,  // 56: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	37,  // 57: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	3,   // 58: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
+	4,   // 59: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
+	37,  // 60: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	35,  // 61: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
+	68,  // 62: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	69,  // 63: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	42,  // 64: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
+	42,  // 65: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
+	42,  // 66: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
+	42,  // 67: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
+	42,  // 68: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
+	42,  // 69: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
+	5,   // 70: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
+	49,  // 71: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
+	43,  // 72: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
+	42,  // 73: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
+	42,  // 74: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
+	47,  // 75: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
+	45,  // 76: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
+	70,  // 77: holdfast.simple.v1.Call.peeks:type_name -> holdfast.simple.v1.Call.PeeksEntry
+	71,  // 78: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	51,  // 79: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
+	52,  // 80: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
+	53,  // 81: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
+	54,  // 82: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
+	47,  // 83: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
+	46,  // 84: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
+	18,  // 85: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
+	50,  // 86: holdfast.simple.v1.Answer.next:type_name -> holdfast.simple.v1.Answer
+	43,  // 87: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	6,   // 88: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	42,  // 89: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	42,  // 90: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	7,   // 91: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	42,  // 92: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	56,  // 93: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
+	43,  // 94: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
+	35,  // 95: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
+	60,  // 96: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
+	8,   // 97: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	55,  // 98: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	58,  // 99: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
+	9,   // 100: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	57,  // 101: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	59,  // 102: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
+	100, // [100:103] is the sub-list for method output_type
+	97,  // [97:100] is the sub-list for method input_type
+	97,  // [97:97] is the sub-list for extension type_name
+	97,  // [97:97] is the sub-list for extension extendee
+	0,   // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -6245,6 +6298,7 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*Step_ConnectorSink)(nil),
 		(*Step_Final)(nil),
 		(*Step_BuiltIn)(nil),
+		(*Step_OuterJoin)(nil),
 	}
 	file_holdfast_simple_v1_simple_proto_msgTypes[28].OneofWrappers = []any{}
 	file_holdfast_simple_v1_simple_proto_msgTypes[39].OneofWrappers = []any{}

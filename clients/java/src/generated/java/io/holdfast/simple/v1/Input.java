@@ -172,6 +172,18 @@ public  final class Input extends
       functions_.addInt(value);
     }
   }
+  public static final int REVISIONS_FIELD_NUMBER = 7;
+  private boolean revisions_;
+  @java.lang.Override
+  public boolean getRevisions() {
+    return revisions_;
+  }
+  private void setRevisions(boolean value) {
+    revisions_ = value;
+  }
+  private void clearRevisions() {
+    revisions_ = false;
+  }
   public static io.holdfast.simple.v1.Input parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -410,6 +422,20 @@ public  final class Input extends
       instance.addAllFunctionsValue(values);
       return this;
     }
+    @java.lang.Override
+    public boolean getRevisions() {
+      return instance.getRevisions();
+    }
+    public Builder setRevisions(boolean value) {
+      copyOnWrite();
+      instance.setRevisions(value);
+      return this;
+    }
+    public Builder clearRevisions() {
+      copyOnWrite();
+      instance.clearRevisions();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -431,10 +457,11 @@ public  final class Input extends
             "keyType_",
             "argument_",
             "functions_",
+            "revisions_",
           };
           java.lang.String info =
-              "\u0000\u0006\u0000\u0000\u0001\u0006\u0006\u0000\u0001\u0000\u0001\u000b\u0002\u000b" +
-              "\u0003\f\u0004\u0208\u0005\u000b\u0006,";
+              "\u0000\u0007\u0000\u0000\u0001\u0007\u0007\u0000\u0001\u0000\u0001\u000b\u0002\u000b" +
+              "\u0003\f\u0004\u0208\u0005\u000b\u0006,\u0007\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

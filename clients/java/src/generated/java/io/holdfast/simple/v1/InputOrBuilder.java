@@ -20,4 +20,5 @@ public interface InputOrBuilder extends
   java.util.List<java.lang.Integer>
   getFunctionsValueList();
   int getFunctionsValue(int index);
+  boolean getRevisions();
 }

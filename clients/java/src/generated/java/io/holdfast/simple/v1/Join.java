@@ -172,6 +172,18 @@ public  final class Join extends
   private void clearAllowedLatenessMs() {
     allowedLatenessMs_ = 0L;
   }
+  public static final int RIGHT_OUTER_FIELD_NUMBER = 10;
+  private boolean rightOuter_;
+  @java.lang.Override
+  public boolean getRightOuter() {
+    return rightOuter_;
+  }
+  private void setRightOuter(boolean value) {
+    rightOuter_ = value;
+  }
+  private void clearRightOuter() {
+    rightOuter_ = false;
+  }
   public static io.holdfast.simple.v1.Join parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -432,6 +444,20 @@ public  final class Join extends
       instance.clearAllowedLatenessMs();
       return this;
     }
+    @java.lang.Override
+    public boolean getRightOuter() {
+      return instance.getRightOuter();
+    }
+    public Builder setRightOuter(boolean value) {
+      copyOnWrite();
+      instance.setRightOuter(value);
+      return this;
+    }
+    public Builder clearRightOuter() {
+      copyOnWrite();
+      instance.clearRightOuter();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -457,10 +483,11 @@ public  final class Join extends
             "upperMs_",
             "mergesRows_",
             "allowedLatenessMs_",
+            "rightOuter_",
           };
           java.lang.String info =
-              "\u0000\t\u0000\u0001\u0001\t\t\u0000\u0000\u0000\u0001\f\u0002\u0007\u0003\u0208" +
-              "\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007\t\u0003";
+              "\u0000\n\u0000\u0001\u0001\n\n\u0000\u0000\u0000\u0001\f\u0002\u0007\u0003\u0208" +
+              "\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007\t\u0003\n\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

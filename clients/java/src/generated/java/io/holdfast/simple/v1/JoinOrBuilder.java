@@ -21,4 +21,5 @@ public interface JoinOrBuilder extends
   long getUpperMs();
   boolean getMergesRows();
   long getAllowedLatenessMs();
+  boolean getRightOuter();
 }

@@ -509,6 +509,18 @@ java.lang.String defaultValue) {
   private void clearWithdrawals() {
     withdrawals_ = false;
   }
+  public static final int HOLDS_FIELD_NUMBER = 21;
+  private boolean holds_;
+  @java.lang.Override
+  public boolean getHolds() {
+    return holds_;
+  }
+  private void setHolds(boolean value) {
+    holds_ = value;
+  }
+  private void clearHolds() {
+    holds_ = false;
+  }
   public static io.holdfast.simple.v1.Plan parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -1104,6 +1116,20 @@ java.lang.String defaultValue) {
       instance.clearWithdrawals();
       return this;
     }
+    @java.lang.Override
+    public boolean getHolds() {
+      return instance.getHolds();
+    }
+    public Builder setHolds(boolean value) {
+      copyOnWrite();
+      instance.setHolds(value);
+      return this;
+    }
+    public Builder clearHolds() {
+      copyOnWrite();
+      instance.clearHolds();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1140,12 +1166,13 @@ java.lang.String defaultValue) {
             "pid_",
             "reports_",
             "withdrawals_",
+            "holds_",
           };
           java.lang.String info =
-              "\u0000\u0011\u0000\u0001\u0001\u0014\u0011\u0002\u0001\u0000\u0001\u0208\u0002\u001b" +
+              "\u0000\u0012\u0000\u0001\u0001\u0015\u0012\u0002\u0001\u0000\u0001\u0208\u0002\u001b" +
               "\u00032\u00042\u0005\u0208\u0006\u0208\u0007\u0208\b\n\t\u000b\n\u1009\u0000\u000b" +
               "\u0007\f\u1009\u0001\r\u1009\u0002\u000e\u0208\u000f\u000b\u0010\u0007\u0014\u0007" +
-              "";
+              "\u0015\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -67,4 +67,5 @@ java.lang.String defaultValue);
   int getPid();
   boolean getReports();
   boolean getWithdrawals();
+  boolean getHolds();
 }

@@ -30,6 +30,7 @@ public  final class Step extends
     CONNECTOR_SINK(19),
     FINAL(20),
     BUILT_IN(21),
+    OUTER_JOIN(22),
     KIND_NOT_SET(0);
     private final int value;
     private KindCase(int value) {
@@ -53,6 +54,7 @@ public  final class Step extends
         case 19: return CONNECTOR_SINK;
         case 20: return FINAL;
         case 21: return BUILT_IN;
+        case 22: return OUTER_JOIN;
         case 0: return KIND_NOT_SET;
         default: return null;
       }
@@ -722,6 +724,40 @@ java.lang.String defaultValue) {
   }
   private void clearBuiltIn() {
     if (kindCase_ == 21) {
+      kindCase_ = 0;
+      kind_ = null;
+    }
+  }
+  public static final int OUTER_JOIN_FIELD_NUMBER = 22;
+  @java.lang.Override
+  public boolean hasOuterJoin() {
+    return kindCase_ == 22;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Join getOuterJoin() {
+    if (kindCase_ == 22) {
+       return (io.holdfast.simple.v1.Join) kind_;
+    }
+    return io.holdfast.simple.v1.Join.getDefaultInstance();
+  }
+  private void setOuterJoin(io.holdfast.simple.v1.Join value) {
+    java.util.Objects.requireNonNull(value);
+    kind_ = value;
+    kindCase_ = 22;
+  }
+  private void mergeOuterJoin(io.holdfast.simple.v1.Join value) {
+    java.util.Objects.requireNonNull(value);
+    if (kindCase_ == 22 &&
+        kind_ != io.holdfast.simple.v1.Join.getDefaultInstance()) {
+      kind_ = io.holdfast.simple.v1.Join.newBuilder((io.holdfast.simple.v1.Join) kind_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      kind_ = value;
+    }
+    kindCase_ = 22;
+  }
+  private void clearOuterJoin() {
+    if (kindCase_ == 22) {
       kindCase_ = 0;
       kind_ = null;
     }
@@ -1434,6 +1470,35 @@ java.lang.String defaultValue) {
       instance.clearBuiltIn();
       return this;
     }
+    @java.lang.Override
+    public boolean hasOuterJoin() {
+      return instance.hasOuterJoin();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Join getOuterJoin() {
+      return instance.getOuterJoin();
+    }
+    public Builder setOuterJoin(io.holdfast.simple.v1.Join value) {
+      copyOnWrite();
+      instance.setOuterJoin(value);
+      return this;
+    }
+    public Builder setOuterJoin(
+        io.holdfast.simple.v1.Join.Builder builderForValue) {
+      copyOnWrite();
+      instance.setOuterJoin(builderForValue.build());
+      return this;
+    }
+    public Builder mergeOuterJoin(io.holdfast.simple.v1.Join value) {
+      copyOnWrite();
+      instance.mergeOuterJoin(value);
+      return this;
+    }
+    public Builder clearOuterJoin() {
+      copyOnWrite();
+      instance.clearOuterJoin();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1474,12 +1539,13 @@ java.lang.String defaultValue) {
             io.holdfast.simple.v1.ConnectorSink.class,
             io.holdfast.simple.v1.Final.class,
             io.holdfast.simple.v1.BuiltIn.class,
+            io.holdfast.simple.v1.Join.class,
           };
           java.lang.String info =
-              "\u0000\u0014\u0001\u0001\u0001\u0015\u0014\u0001\u0001\u0000\u0001\u0208\u0002\u0208" +
+              "\u0000\u0015\u0001\u0001\u0001\u0016\u0015\u0001\u0001\u0000\u0001\u0208\u0002\u0208" +
               "\u0003\u001b\u0004\u000b\u0005\u000b\u0006\u0007\u0007\u1009\u0000\b2\n<\u0000\u000b" +
               "<\u0000\f<\u0000\r<\u0000\u000e<\u0000\u000f<\u0000\u0010<\u0000\u0011<\u0000\u0012" +
-              "<\u0000\u0013<\u0000\u0014<\u0000\u0015<\u0000";
+              "<\u0000\u0013<\u0000\u0014<\u0000\u0015<\u0000\u0016<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -60,5 +60,7 @@ java.lang.String defaultValue);
   io.holdfast.simple.v1.Final getFinal();
   boolean hasBuiltIn();
   io.holdfast.simple.v1.BuiltIn getBuiltIn();
+  boolean hasOuterJoin();
+  io.holdfast.simple.v1.Join getOuterJoin();
   public io.holdfast.simple.v1.Step.KindCase getKindCase();
 }
