@@ -29,14 +29,14 @@ const (
 var suspensions = []suspension{
 	{
 		"more records have failed than the job tolerates",
-		[]string{"internal/engine/slot/recorderror.go TooManyFailed", "clients/python/holdfast/failures.py _judge"},
+		[]string{"internal/engine/slot/recorderror.go TooManyFailed", "clients/python/holdfast/engine/records/failures.py _judge"},
 		[]string{remedies + "TestRemedy_TooManyFailedRecords", "clients/python/tests/test_restart.py test_new_process_resumes_after_failed_records"},
 	},
 	{
 		"input does not fit its format, or a key or a value is too large",
 		[]string{
-			"internal/engine/slot/failure.go userFailure", "internal/engine/slot/failure.go sourceFailure", "clients/python/holdfast/failures.py failure",
-			"clients/python/holdfast/units.py fatal",
+			"internal/engine/slot/failure.go userFailure", "internal/engine/slot/failure.go sourceFailure", "clients/python/holdfast/engine/records/failures.py failure",
+			"clients/python/holdfast/engine/chain/units.py fatal",
 		},
 		[]string{remedies + "TestRemedy_UnreadableInput", remedies + "TestRemedy_UnreadableInputAfterACheckpoint", remedies + "TestRemedy_KeyTooLarge"},
 	},
@@ -99,14 +99,14 @@ var suspensions = []suspension{
 	},
 	{
 		"a new version cannot read what the previous version left in its checkpoint",
-		[]string{"stateserver/hosting/inflight.go checkEdges", "clients/python/holdfast/crossing.py give", "clients/python/holdfast/joining.py check_restored"},
+		[]string{"stateserver/hosting/inflight.go checkEdges", "clients/python/holdfast/engine/edgecodec/crossing.py give", "clients/python/holdfast/engine/window/joining.py check_restored"},
 		[]string{"coordinator/job_suspension_test.go TestRemedy_PreviousVersionAgain"},
 	},
 	{
 		"the records at a position are gone",
 		[]string{
 			"clients/go/kafka/gaps.go gapError", "clients/go/kafka/reader.go failed", "clients/go/datagen/datagen.go Open", "clients/go/file/file.go open",
-			"clients/python/holdfast/gaps.py failure",
+			"clients/python/holdfast/connectors/kafka/gaps.py failure",
 		},
 		[]string{
 			"integration/inprocess_test.go TestOffsetGone_SuspendsUntilAccepted", "integration/e2e/walkthrough_test.go TestSource_OffsetGoneSuspendsTheJob",
@@ -121,7 +121,7 @@ var suspensions = []suspension{
 	},
 	{
 		"the keys of a co-partitioned job are in other partitions",
-		[]string{"coordinator/source_splits.go refuseSplits", "clients/python/holdfast/placement.py _spread"},
+		[]string{"coordinator/source_splits.go refuseSplits", "clients/python/holdfast/engine/chain/placement.py _spread"},
 		[]string{"integration/e2e/copartitioned_test.go TestCoPartitioned_PartitionAdded", "integration/e2e/copartitioned_test.go TestCoPartitioned_TwoPartitioners"},
 	},
 	{
@@ -146,7 +146,7 @@ var suspensions = []suspension{
 
 // refusals are the sites that use one of the same reasons, but only refuse a request or a checkpoint, or fail a job at its start.
 var refusals = []string{
-	"clients/python/holdfast/checkpoint.py snapshot",
+	"clients/python/holdfast/engine/slot/checkpoint.py snapshot",
 	"coordinator/checkpoint_files.go checkSize", "coordinator/checkpoint_files.go checkTotal", "coordinator/job_restore.go checkRestore",
 	"coordinator/jobspec", "coordinator/operatorstate.go CheckBeginsWith", "coordinator/operatorstate.go CheckRestoredOperatorState",
 	"coordinator/operatorstate.go checkUnion", "coordinator/operatorstate_parts.go OperatorStateTooLarge", "coordinator/sink_output.go checkOutputSize",

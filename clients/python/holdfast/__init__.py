@@ -19,10 +19,10 @@ from .aggregates import Average, Count, Max, Min, Sum, ToList
 from .asynccalls import cached
 from .attach import Attached, AttachedOperator
 from .changes import ABSENT, Absent, Change, Delete
-from .committed import Committed
-from .connectorsink import ConnectorSink
-from .connectorsource import ConnectorSource
-from .cursorsource import CursorSource, Page
+from .connectors.committed import Committed
+from .connectors.connectorsink import ConnectorSink
+from .connectors.connectorsource import ConnectorSource
+from .connectors.cursorsource import CursorSource, Page
 from .datastream import ConnectedStreams, DataStream, DataStreamSink, KeyedStream
 from .decorators import EventTimeTimer, ProcessingTimeTimer, stateful
 from .descriptors import (
@@ -32,27 +32,27 @@ from .errors import (
     EXIT_REFUSED, ExecutionError, HoldfastError, JobError, JobProgramError, StateError, StatusError,
     StoppedError, TooLargeError, exit_code,
 )
-from .files import FileSink, FileSource
-from .formats import Avro, Csv, Debezium, Json, Parquet, Registry, Text
+from .connectors.files import FileSink, FileSource
+from .connectors.formats import Avro, Csv, Debezium, Json, Parquet, Registry, Text
 from .functions import (
     AggregateFunction, CoFlatMapFunction, CoMapFunction, CoProcessFunction, FilterFunction, FlatMapFunction, Function, KeyedBatch,
     KeyedBatchFunction, KeyedCoProcessFunction, KeyedProcessFunction, MapFunction, OutputTag, ProcessFunction, ReduceFunction,
     RuntimeContext,
 )
-from .kafka import KafkaSource
-from .kafkasink import DeliveryGuarantee, KafkaSink
+from .connectors.kafka.source import KafkaSource
+from .connectors.kafka.sink import DeliveryGuarantee, KafkaSink
 from .metrics import Counter, Histogram, MetricGroup
-from .offsets import KafkaOffsetsInitializer
+from .connectors.kafka.offsets import KafkaOffsetsInitializer
 from .operatorstate import BroadcastState, OperatorListState
 from .policies import RecordErrors, dead_letter, fail, retry, skip
-from .postgres import PostgresSink, PostgresSource
+from .connectors.postgres import PostgresSink, PostgresSource
 from .queries import QueryClient, QueryEntry, StateQuery
 from .ranking import Ranked, SortOrder, ascending, descending
 from .schemas import JsonDeserializationSchema, JsonSerializationSchema, SimpleStringSchema
 from .settings import CheckpointingMode, ExternalizedCheckpointRetention, RestartStrategies
-from .sinks import ProducerRecord
+from .engine.transport.sinks import ProducerRecord
 from .state import AggregatingState, ListState, MapState, ReducingState, ValueState
-from .throughtopic import KafkaTopic
+from .engine.through.throughtopic import KafkaTopic
 from .timers import TimeDomain, Timer, TimerService
 from .timewindows import (
     CalendarWindows, EventTimeSessionWindows, ProcessingTimeSessionWindows, SlidingEventTimeWindows, SlidingProcessingTimeWindows,
@@ -63,6 +63,9 @@ from .version import __version__ as __version__
 from .watermarks import TimestampAssigner, WatermarkStrategy
 from .windowedstream import WindowedStream, windowed
 from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction
+from . import _aliases
+
+_aliases.install()
 
 __all__ = [
     "ABSENT", "Absent", "AggregateFunction", "AggregatingState", "AggregatingStateDescriptor", "Attached", "AttachedOperator",

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from .engine.window.windowstate import BothSides, Values
 from .errors import JobProgramError
 from .functions import AggregateFunction, ReduceFunction
-from .windowstate import BothSides, Values
 
 Selector = Callable[[Any], Any] | None
 """Selects the part of a value to aggregate. If it is None, the whole value is used."""

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Hashable
 from time import monotonic
 from typing import Any, TypeVar
 
-from .copies import copied
+from .engine.statecodec.copies import copied
 from .errors import JobProgramError
 from .functions import MapFunction, RuntimeContext, default_name, instance, method
 from .policies import Errors, error_classes

@@ -14,20 +14,20 @@ import grpc
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
-from .abroad import Abroad
-from .attempt import Program
-from .codec import SCALARS
-from .crossing import arrived
 from .datastream import operate
+from .engine.chain.graph import Input, Node
+from .engine.chain.operators import Operator
+from .engine.chain.task import Task
+from .engine.edgecodec.abroad import Abroad
+from .engine.edgecodec.crossing import arrived
+from .engine.job.execution import POLL, SUPERSEDED, Execution, log_to_stderr
+from .engine.job.release import release
+from .engine.records.failures import Tolerance
+from .engine.slot.attempt import Program
+from .engine.statecodec.codec import SCALARS
+from .engine.transport.nodes import find
 from .errors import Details, ExecutionError, JobProgramError, StatusError, StoppedError
-from .execution import POLL, SUPERSEDED, Execution, log_to_stderr
-from .failures import Tolerance
 from .functions import instance, method
-from .graph import Input, Node
-from .nodes import find
-from .operators import Operator
-from .release import release
-from .task import Task
 
 ATTACH = "/holdfast.v1.JobService/Attach"
 EVERY = 2.0  # seconds between requests that ask which generations need the functions

@@ -9,8 +9,8 @@ from typing import Any, Generic, TypeAlias, TypeVar
 
 import msgspec
 
-from .copies import UNCHANGING
-from .typewalk import Known, fields_of, parts
+from .engine.statecodec.copies import UNCHANGING
+from .engine.statecodec.typewalk import Known, fields_of, parts
 
 T = TypeVar("T")
 

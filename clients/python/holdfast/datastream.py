@@ -8,33 +8,33 @@ from typing import Any, TextIO
 
 from ._proto import job_pb2 as job
 from .asynccalls import AsyncMap
-from .builtin import Builtin
-from .calls import ASYNC_CAPACITY, columns, each
 from .changes import table_key
-from .codec import SCALARS
-from .committed import Committed, CommittedSink
-from .connectorsink import ConnectorSink, RowOutlet, RowOutput, RowsCrossing, SerializedRow
-from .crossing import Crossing, Pickled, Typed, arrived
+from .connectors.committed import Committed, CommittedSink
+from .connectors.connectorsink import ConnectorSink, RowOutlet, RowOutput, RowsCrossing, SerializedRow
+from .connectors.files import FileSource
 from .descriptors import StateDescriptor
-from .elsewhere import leave
+from .engine.aggregate.rolling import Position, Rolling, by_field, of_field
+from .engine.chain.builtin import Builtin
+from .engine.chain.calls import ASYNC_CAPACITY, columns, each
+from .engine.chain.elsewhere import leave
+from .engine.chain.graph import Graph, Input, Node, check_parallelism, follows_state, source_nodes
+from .engine.chain.nodeoperators import BuiltInCall, add_built_in
+from .engine.chain.operators import Operator
+from .engine.chain.stages import Stage
+from .engine.chain.streamtypes import as_dataclass, check_field, result_of, result_of_join, table_row
+from .engine.chain.task import Task
+from .engine.edgecodec.crossing import Crossing, Pickled, Typed, arrived
+from .engine.provisional.hold import Final
+from .engine.resultflow import is_provisional, plan
+from .engine.statecodec.codec import SCALARS
+from .engine.statecodec.keys import declared_type
+from .engine.through.through import KafkaTopic, through
+from .engine.transport.sinks import Lines, Output, timed
+from .engine.window.joinoperators import TableJoin, TableJoinAsOf
 from .errors import JobProgramError
-from .files import FileSource
-from .final import Final
-from .flow import is_provisional, plan
 from .functions import CoFlatMapFunction, CoMapFunction, CoProcessFunction, OutputTag, default_name, is_async, method
-from .graph import Graph, Input, Node, check_parallelism, follows_state, source_nodes
-from .joinoperators import TableJoin, TableJoinAsOf
 from .joins import IntervalJoined, JoinedStreams, join_of
-from .keys import declared_type
-from .nodeoperators import BuiltInCall, add_built_in
-from .operators import Operator
 from .policies import Errors, RecordErrors, checked
-from .rolling import Position, Rolling, by_field, of_field
-from .sinks import Lines, Output, timed
-from .stages import Stage
-from .streamtypes import as_dataclass, check_field, result_of, result_of_join, table_row
-from .task import Task
-from .through import KafkaTopic, through
 from .timewindows import Duration, milliseconds
 from .watermarks import WatermarkStrategy
 from .windowedstream import WindowAssigner, WindowedStream, count_windows

@@ -8,14 +8,14 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ._proto import job_pb2 as job
-from .codec import SCALARS, Codec
+from .engine.state.workingcopy import Elements, Entries, Table, Values, WorkingCopy
+from .engine.statecodec.codec import SCALARS, Codec
+from .engine.statecodec.keys import map_keys
+from .engine.statecodec.migration import Migrate, Migrations
+from .engine.statecodec.stateschema import schema_of_map
 from .errors import JobProgramError, StateError
-from .keys import map_keys
-from .migration import Migrate, Migrations
 from .state import AggregatingState, HeldValueState, IntState, ListState, MapState, ReducingState, TextState, ValueState
-from .stateschema import schema_of_map
 from .ttl import StateTtlConfig
-from .workingcopy import Elements, Entries, Table, Values, WorkingCopy
 
 
 def check_call(name: str, function: Callable[..., Any], *args: str, **named: Any) -> None:

@@ -9,31 +9,31 @@ import threading
 from collections.abc import Iterable
 from typing import Any
 
-from . import flow
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .attach import Attached
-from .attempt import Program
-from .committed import CommittedSink
-from .cursorsource import of_collection
+from .connectors.committed import CommittedSink
+from .connectors.cursorsource import of_collection
+from .connectors.kafka.sink import KafkaSink
+from .connectors.kafka.source import KafkaSource
+from .connectors.sourceplan import SourcePlan, further_uid, is_on_nodes, settle, take_records
 from .datastream import DataStream
+from .engine import resultflow as flow
+from .engine.chain.graph import Input, Node, check_parallelism, heads
+from .engine.chain.nodeoperators import settle_built_ins
+from .engine.chain.task import Task
+from .engine.job.execution import Execution, log_to_stderr
+from .engine.job.recorderrors import Policies
+from .engine.job.release import complete
+from .engine.job.uids import judge, numbered, renamed
+from .engine.provisional.hold import DEFAULT_MAX_IDLE_LAG, Final
+from .engine.slot.attempt import Program
+from .engine.statecodec.migration import check_accepted
+from .engine.through.through import Ends, align, check_topics, strategies
+from .engine.transport.nodes import check, find
 from .errors import JobProgramError
-from .execution import Execution, log_to_stderr
-from .final import DEFAULT_MAX_IDLE_LAG, Final
-from .graph import Input, Node, check_parallelism, heads
-from .kafka import KafkaSource
-from .kafkasink import KafkaSink
-from .migration import check_accepted
-from .nodeoperators import settle_built_ins
-from .nodes import check, find
-from .recorderrors import Policies
-from .release import complete
 from .schemas import JsonDeserializationSchema, batch_deserializer
 from .settings import Settings
-from .sourceplan import SourcePlan, further_uid, is_on_nodes, settle, take_records
-from .task import Task
-from .through import Ends, align, check_topics, strategies
-from .uids import judge, numbered, renamed
 from .watermarks import WatermarkStrategy, tell_time
 
 CONNECTOR_INTERVAL = 10_000  # the default checkpoint interval, in ms, for a job whose connectors need checkpoints

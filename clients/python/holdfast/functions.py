@@ -8,7 +8,6 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Protocol, TypeAlias
 
-from .copies import UNCHANGING, copied, listed
 from .descriptors import (
     AggregatingStateDescriptor,
     ListStateDescriptor,
@@ -17,9 +16,10 @@ from .descriptors import (
     StateDescriptor,
     ValueStateDescriptor,
 )
+from .engine.statecodec.copies import UNCHANGING, copied, listed
+from .engine.statecodec.migration import Migrate
 from .errors import JobProgramError
 from .metrics import MetricGroup
-from .migration import Migrate
 from .operatorstate import BROADCAST, SPLIT_DISTRIBUTE, UNION, BroadcastState, OperatorListState
 from .state import AggregatingState, ListState, MapState, ReducingState, ValueState
 from .timers import Time, TimeDomain, TimerService

@@ -8,13 +8,13 @@ from typing import Any, Generic
 
 from .aggregates import ToBothLists
 from .descriptors import check_call
+from .engine.window.joining import Join
+from .engine.window.joinoperators import IntervalJoin
+from .engine.window.operator import Plan
 from .errors import JobProgramError
 from .functions import OutputTag, is_async
-from .joining import Join
-from .joinoperators import IntervalJoin
 from .timewindows import Duration, milliseconds
 from .windowedstream import S, WindowAssigner, operator_of
-from .windowoperators import Plan
 
 Process = Callable[[Any, str], S]
 """Adds a function of both streams to the job."""

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator
 from typing import Generic, TypeVar
 
 from ._proto import job_pb2 as job
-from .codec import Codec, chunk, chunks
-from .keys import refused_key
-from .undo import Undo
+from .engine.state.undo import Undo
+from .engine.statecodec.codec import Codec, chunk, chunks
+from .engine.statecodec.keys import refused_key
 
 T = TypeVar("T")
 K = TypeVar("K")

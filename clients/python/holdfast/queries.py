@@ -12,13 +12,13 @@ from typing import Any
 
 import grpc
 
-from . import nodes
 from ._proto import job_pb2 as job_pb
 from ._proto import simple_pb2 as pb
-from .codec import Codec, chunks
 from .descriptors import MapStateDescriptor, StateDescriptor
+from .engine.statecodec.codec import Codec, chunks
+from .engine.statecodec.keys import Keys, encode_key, map_keys
+from .engine.transport import nodes
 from .errors import Details, JobProgramError
-from .keys import Keys, encode_key, map_keys
 
 QUERY = "/holdfast.simple.v1.QueryService/Query"
 TRY, PAUSE = 10.0, 0.1  # the timeout for one node, and the pause between rounds over all nodes, in seconds

@@ -22,15 +22,15 @@ from typing import Any
 
 import grpc
 
-from . import nodes
 from ._proto import job_pb2 as job
 from ._proto import state_pb2 as pb
-from .codec import Codec, chunk, chunks
 from .descriptors import MapStateDescriptor, StateDescriptor
+from .engine.statecodec.codec import Codec, chunk, chunks
+from .engine.statecodec.keys import encode_key, map_keys
+from .engine.statecodec.migration import Migrate, Migrations
+from .engine.statecodec.stateschema import schema_of_map
+from .engine.transport import nodes
 from .errors import Details, HoldfastError, JobProgramError
-from .keys import encode_key, map_keys
-from .migration import Migrate, Migrations
-from .stateschema import schema_of_map
 
 __all__ = ["Draft", "Entry", "Savepoint", "SavepointError", "StateWriter", "create", "open"]
 

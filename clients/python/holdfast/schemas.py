@@ -10,11 +10,11 @@ from typing import Any
 
 import msgspec
 
-from .defaults import has_class_defaults, set_defaults
+from .engine.rowcodec.defaults import has_class_defaults, set_defaults
+from .engine.rowcodec.models import is_model, make_model
+from .engine.rowcodec.rowforms import RowDecoder
+from .engine.rowcodec.rowshape import RowShape
 from .errors import JobProgramError
-from .models import is_model, make_model
-from .rowforms import RowDecoder
-from .rowshape import RowShape
 
 NO_VALUE: Any = object()
 """The value that a built-in deserializer returns for a record that must be skipped."""

@@ -5,10 +5,10 @@ from __future__ import annotations
 import enum
 from typing import Any, TypeVar
 
-from . import config
 from ._proto import job_pb2 as job
+from .engine.config import config
+from .engine.records.failures import Bounds
 from .errors import JobProgramError
-from .failures import Bounds
 from .policies import DEFAULT_RETRY, RecordErrors, Retry, checked
 from .timewindows import Duration, milliseconds
 

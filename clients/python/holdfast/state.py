@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import repeat
 from typing import Any, Generic, TypeVar
 
-from .codec import Codec
-from .decoded import Decoded
-from .divided import DividedList, DividedMap
+from .engine.state.decoded import Decoded
+from .engine.state.divided import DividedList, DividedMap
+from .engine.state.orderedmap import OrderedMap
+from .engine.state.workingcopy import Entry, Table, Values, WorkingCopy
+from .engine.statecodec.codec import Codec
+from .engine.statecodec.keys import refused_key
 from .errors import StateError
-from .keys import refused_key
-from .orderedmap import OrderedMap
 from .ttl import StateTtlConfig, StateVisibility, UpdateType
-from .workingcopy import Entry, Table, Values, WorkingCopy
 
 T = TypeVar("T")
 K = TypeVar("K")

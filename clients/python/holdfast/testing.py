@@ -19,27 +19,27 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from ._proto import job_pb2 as job
-from .copies import copied
 from .datastream import DataStream
+from .engine.chain.graph import Node
+from .engine.chain.operators import Operator, seen_key_types
+from .engine.chain.stages import Stage
+from .engine.chain.task import Task
+from .engine.chain.timerkeys import TimerKey
+from .engine.chain.waiting import WAITING
+from .engine.records.failures import Failed, Unit
+from .engine.records.stamps import Stamp, Withdrawal
+from .engine.slot.slot import LIMITS
+from .engine.slot.splittimes import SplitTimes
+from .engine.state.workingcopy import NO_ENTRY, WorkingCopy
+from .engine.statecodec.copies import copied
+from .engine.transport.sinks import Output, Published
 from .environment import StreamExecutionEnvironment
 from .errors import JobProgramError, StateError
-from .failures import Failed, Unit
-from .graph import Node
-from .operators import Operator, seen_key_types
-from .sinks import Output, Published
-from .slot import LIMITS
-from .splittimes import SplitTimes
-from .stages import Stage
-from .stamps import Stamp, Withdrawal
 from .state import MapState, ValueState
-from .task import Task
 from .testnode import TestNode
-from .timerkeys import TimerKey
 from .timers import BEGIN_OF_TIME, END_OF_TIME, TimeDomain
 from .timewindows import Duration, milliseconds
-from .waiting import WAITING
 from .watermarks import millis
-from .workingcopy import NO_ENTRY, WorkingCopy
 
 COUNTS = "records_in", "records_out", "late", "late_emitted", "skipped", "dead_lettered", "revised"
 

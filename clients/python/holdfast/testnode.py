@@ -7,13 +7,13 @@ from typing import Any
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
-from .codec import chunk
+from .engine.chain.timekeeper import Due
+from .engine.chain.timerkeys import TimerKey
+from .engine.chain.waiting import WAITING
+from .engine.slot.slot import LIMITS
+from .engine.state.workingcopy import Elements, Missing, Table, Values, WorkingCopy
+from .engine.statecodec.codec import chunk
 from .errors import JobProgramError
-from .slot import LIMITS
-from .timekeeper import Due
-from .timerkeys import TimerKey
-from .waiting import WAITING
-from .workingcopy import Elements, Missing, Table, Values, WorkingCopy
 
 _INT64 = struct.Struct("<q")
 

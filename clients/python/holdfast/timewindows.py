@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from ._proto import job_pb2 as job
-from .copies import UNCHANGING
+from .engine.statecodec.copies import UNCHANGING
 from .errors import JobProgramError
 
 Duration = timedelta | int

@@ -10,16 +10,16 @@ from typing import Any, Generic, TypeVar
 from ._proto import job_pb2 as job
 from .aggregates import Average, Count, Max, Min, Reduced, Selector, Sum, ToList
 from .descriptors import check_call
+from .engine.chain.nodeoperators import BuiltInCall
+from .engine.chain.streamtypes import check_field
+from .engine.window.operator import Plan, WindowOperator
+from .engine.window.sessions import Sessions
+from .engine.window.windowkinds import Counted, CountWindows, SlicedWindows
 from .errors import JobProgramError
 from .functions import AggregateFunction, OutputTag, default_name
-from .nodeoperators import BuiltInCall
 from .ranking import SortOrder, ranked, sort_field
-from .sessions import Sessions
-from .streamtypes import check_field
 from .timewindows import Duration, SessionWindows, TimeWindows, milliseconds
 from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction, check_function
-from .windowkinds import Counted, CountWindows, SlicedWindows
-from .windowoperators import Plan, WindowOperator
 
 S = TypeVar("S")
 """The result of a function on a stream, which is another stream."""

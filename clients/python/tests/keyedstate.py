@@ -2,10 +2,10 @@
 
 from copy import deepcopy as copy_of
 
-from holdfast import workingcopy
-from holdfast.keys import Keys
-from holdfast.slot import LIMITS
-from holdfast.workingcopy import Table, WorkingCopy
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state import workingcopy
+from holdfast.engine.state.workingcopy import Table, WorkingCopy
+from holdfast.engine.statecodec.keys import Keys
 
 
 def opened(descriptor, **options):

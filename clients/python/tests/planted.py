@@ -2,13 +2,13 @@
 client; nothing of this is in the package that users install."""
 
 from holdfast._proto import operator_pb2 as pb
-from holdfast.attempt import Attempt
-from holdfast.checkpoint import Checkpoints
-from holdfast.poller import Poller
-from holdfast.session import Session, Stream
-from holdfast.slot import Slot
-from holdfast.window import Window
-from holdfast.workingcopy import Entry, Request, Table, WorkingCopy
+from holdfast.engine.reading.poller import Poller
+from holdfast.engine.slot.attempt import Attempt
+from holdfast.engine.slot.checkpoint import Checkpoints
+from holdfast.engine.slot.slot import Slot
+from holdfast.engine.state.workingcopy import Entry, Request, Table, WorkingCopy
+from holdfast.engine.transport.sendwindow import Window
+from holdfast.engine.transport.session import Session, Stream
 
 
 def plant(name):

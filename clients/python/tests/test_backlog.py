@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 import pytest
 
-from holdfast import backlog
 from holdfast._proto import operator_pb2 as pb
-from holdfast.poller import Batch, Poller
+from holdfast.engine.reading import backlog
+from holdfast.engine.reading.poller import Batch, Poller
 
 FULL = 8
 
@@ -33,7 +33,7 @@ class Record(NamedTuple):
 
 @pytest.fixture(autouse=True)
 def small(monkeypatch):
-    monkeypatch.setattr("holdfast.poller.BATCH_RECORDS", FULL)
+    monkeypatch.setattr("holdfast.engine.reading.poller.BATCH_RECORDS", FULL)
     for name, value in dict(PIECE=2, MOST_RECORDS=32, LONGEST_WAIT=128).items():
         monkeypatch.setattr(backlog, name, value)
 

@@ -11,9 +11,10 @@ import pytest
 from keyedstate import opened
 
 import holdfast as hf
-from holdfast import decoded, typedjson
-from holdfast.copies import copied
-from holdfast.stages import Stage
+from holdfast.engine.chain.stages import Stage
+from holdfast.engine.state import decoded
+from holdfast.engine.statecodec import typedjson
+from holdfast.engine.statecodec.copies import copied
 from holdfast.testing import StreamTest
 
 TIMES = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(days=1)).with_timestamp_assigner(lambda event: event[1])
@@ -55,7 +56,7 @@ def some_event(rng, now):
 @pytest.mark.parametrize("kind", WINDOWS)
 def test_combined_values_give_the_results_of_single_ones(kind, named, monkeypatch):
     combined, combine = [], Stage._combined
-    monkeypatch.setattr("holdfast.stages.UNCOMBINED", 0)
+    monkeypatch.setattr("holdfast.engine.chain.stages.UNCOMBINED", 0)
     monkeypatch.setattr(Stage, "_combined", lambda *args: combined.append(combine(*args)) or combined[-1])
     seen = []
     for make in StreamTest, in_batches:

@@ -9,7 +9,7 @@ import grpc
 import pytest
 
 import holdfast as hf
-from holdfast import nodes
+from holdfast.engine.transport import nodes
 
 
 @pytest.fixture(autouse=True)

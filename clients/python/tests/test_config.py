@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import holdfast as hf
-from holdfast import config, configkeys
+from holdfast.engine.config import config, configkeys
 
 
 @pytest.fixture

@@ -13,9 +13,9 @@ from test_failures import tolerant
 from test_task import Run
 
 import holdfast as hf
-from holdfast import copies
-from holdfast.copies import copied
-from holdfast.sinks import record_of
+from holdfast.engine.statecodec import copies
+from holdfast.engine.statecodec.copies import copied
+from holdfast.engine.transport.sinks import record_of
 from holdfast.testing import StreamTest
 
 PLACES = pytest.mark.parametrize("place", [lambda stream: stream, lambda stream: stream.key_by(lambda _: "k")], ids=["ahead", "keyed"])

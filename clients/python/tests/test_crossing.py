@@ -10,9 +10,9 @@ from datetime import datetime, timezone
 import pytest
 
 import holdfast as hf
-from holdfast import crossing
 from holdfast._proto.error_pb2 import ERROR_REASON_STATE_INCOMPATIBLE
-from holdfast.crossing import Pickled, Typed
+from holdfast.engine.edgecodec import crossing
+from holdfast.engine.edgecodec.crossing import Pickled, Typed
 from holdfast.errors import Failure
 
 

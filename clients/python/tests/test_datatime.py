@@ -12,12 +12,12 @@ from test_task import Record, Run, counter, interrupted
 from timenode import CLOCK, COUNT, DATA, EVENT, SILENCE, WINDOWS, TimeNode
 
 import holdfast as hf
-from holdfast import through
 from holdfast._proto import error_pb2 as errors
 from holdfast._proto import operator_pb2 as pb
-from holdfast.origins import Origins
-from holdfast.splittimes import SplitTimes
-from holdfast.totals import Totals
+from holdfast.engine.probe.totals import Totals
+from holdfast.engine.records.origins import Origins
+from holdfast.engine.slot.splittimes import SplitTimes
+from holdfast.engine.through import through
 
 STATES = {"$event-time": EVENT, "$processing-time": CLOCK, "$data-time": DATA, "windows-int64": WINDOWS}
 NOW, HOUR = 1_800_000_000_000, 3_600_000
@@ -86,7 +86,7 @@ def test_the_mark_of_a_revision_and_a_time_ahead_go_through_a_topic():
         job="j", completed=0, published=SimpleNamespace(limits=SimpleNamespace(key_bytes=9)), revised=lambda: True,
         time_and_headers=lambda: (ahead, [("trace", b"1"), (through.TIME, b"5")]),
     )
-    codec = hf.crossing.Pickled("o")
+    codec = hf.engine.edgecodec.crossing.Pickled("o")
     written = through.Passing(sender, None, SimpleNamespace(selector=str, key_class=None), codec)("a")
     record = Record("")
     record.headers = lambda: written.headers

@@ -8,9 +8,9 @@ import pytest
 from keyedstate import Keys, flushed
 
 from holdfast import ListStateDescriptor, MapStateDescriptor
-from holdfast.codec import chunk
+from holdfast.engine.state.workingcopy import DIVIDED, Table, WorkingCopy
+from holdfast.engine.statecodec.codec import chunk
 from holdfast.errors import StateError
-from holdfast.workingcopy import DIVIDED, Table, WorkingCopy
 
 
 class Node:

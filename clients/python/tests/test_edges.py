@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from chains import BROADCAST, REBALANCE, edge, heard, keys_of, put_out
 
 import holdfast as hf
-from holdfast import sinks
+from holdfast.engine.transport import sinks
 
 
 @dataclasses.dataclass

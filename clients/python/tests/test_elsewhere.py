@@ -13,7 +13,7 @@ from timenode import EVENT, TimeNode
 import holdfast as hf
 from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
-from holdfast.abroad import Abroad, settled
+from holdfast.engine.edgecodec.abroad import Abroad, settled
 
 FORWARD = job.PARTITIONING_FORWARD
 

@@ -12,7 +12,7 @@ from test_failures import tolerant
 from test_task import counter
 
 import holdfast as hf
-from holdfast.crossing import Pickled
+from holdfast.engine.edgecodec.crossing import Pickled
 from holdfast.testing import StreamTest
 
 

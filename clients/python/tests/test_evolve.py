@@ -14,8 +14,8 @@ from keyedstate import opened
 
 import holdfast as hf
 from holdfast._proto import job_pb2 as job
+from holdfast.engine.statecodec.migration import check_accepted
 from holdfast.errors import JobProgramError, StateError
-from holdfast.migration import check_accepted
 
 
 def dataclass(name, *fields):

@@ -8,16 +8,16 @@ import pytest
 from test_task import Record, Run, counter
 
 import holdfast as hf
-from holdfast import failures
 from holdfast._proto import error_pb2 as errors
 from holdfast._proto import operator_pb2 as pb
-from holdfast.deadletters import DeadLetters
+from holdfast.engine.job.deadletters import DeadLetters
+from holdfast.engine.records import failures
+from holdfast.engine.records.failures import Bounds, Failed, Tolerance, failure
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state.undo import Undo
+from holdfast.engine.transport.session import Inbox
+from holdfast.engine.transport.sinks import HostOutput, Output, Published
 from holdfast.errors import Failure
-from holdfast.failures import Bounds, Failed, Tolerance, failure
-from holdfast.session import Inbox
-from holdfast.sinks import HostOutput, Output, Published
-from holdfast.slot import LIMITS
-from holdfast.undo import Undo
 
 
 class Letters(Output):

@@ -3,13 +3,13 @@ from types import SimpleNamespace
 import pytest
 
 import holdfast as hf
-from holdfast import eventtime, headstart
 from holdfast._proto import operator_pb2 as pb
-from holdfast.session import Inbox
-from holdfast.sinks import Published
-from holdfast.slot import LIMITS
-from holdfast.task import Task
-from holdfast.workingcopy import WorkingCopy
+from holdfast.engine.chain.task import Task
+from holdfast.engine.slot import eventtime, headstart
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state.workingcopy import WorkingCopy
+from holdfast.engine.transport.session import Inbox
+from holdfast.engine.transport.sinks import Published
 
 
 @pytest.fixture

@@ -14,19 +14,19 @@ from keyedstate import flushed, opened
 
 import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
-from holdfast.codec import codec_of
-from holdfast.connectorsink import SerializedRow
-from holdfast.copies import copied
-from holdfast.crossing import Pickled
-from holdfast.edges import EdgeStage
-from holdfast.joinoperators import TableJoinAsOf
-from holdfast.sinks import Published
-from holdfast.slot import LIMITS
-from holdfast.task import Task
+from holdfast.connectors.connectorsink import SerializedRow
+from holdfast.engine.chain.edges import EdgeStage
+from holdfast.engine.chain.task import Task
+from holdfast.engine.edgecodec.crossing import Pickled
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state.undo import Undo
+from holdfast.engine.state.workingcopy import WorkingCopy
+from holdfast.engine.statecodec.codec import codec_of
+from holdfast.engine.statecodec.copies import copied
+from holdfast.engine.transport.sinks import Published
+from holdfast.engine.window.joinoperators import TableJoinAsOf
+from holdfast.engine.window.windowstate import ManyParts, Parts, Values
 from holdfast.testing import StreamTest, _Record
-from holdfast.undo import Undo
-from holdfast.windowstate import ManyParts, Parts, Values
-from holdfast.workingcopy import WorkingCopy
 
 NOON = datetime(2024, 5, 1, 12, tzinfo=timezone.utc)
 
@@ -269,7 +269,7 @@ def test_each_pair_of_an_as_of_join_gets_a_row_of_its_own():
 @pytest.mark.parametrize("strict", [False, True])
 def test_a_table_join_releases_a_hot_key_in_blocks(strict, monkeypatch):
     sizes, take = [], Values.take_some
-    monkeypatch.setattr("holdfast.orderedmap.BLOCK", 8)
+    monkeypatch.setattr("holdfast.engine.state.orderedmap.BLOCK", 8)
     monkeypatch.setattr(Values, "take_some", lambda self: (taken := take(self), sizes.append(len(taken)))[0])
     test = StreamTest(JOINS["table"], configure=lambda env: strict and env.enable_strict_time())
     send_batch(test, "a", [(1 + n * 7 % 100, Event(key, n * 7 % 100)) for n in range(100) for key in "xy"])

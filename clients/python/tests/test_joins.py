@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 import holdfast as hf
-from holdfast.orderedmap import OrderedMap
+from holdfast.engine.state.orderedmap import OrderedMap
 from holdfast.testing import StreamTest
 
 MINUTE = 60_000
@@ -146,7 +146,7 @@ def test_a_record_looks_only_at_its_interval(monkeypatch):
 
 @pytest.mark.parametrize("block", [2, 6, 1024])
 def test_ordered_map_follows_its_changes_and_moves_only_one_block(block, monkeypatch):
-    monkeypatch.setattr("holdfast.orderedmap.BLOCK", block)
+    monkeypatch.setattr("holdfast.engine.state.orderedmap.BLOCK", block)
     rng, plain = random.Random(1), {bytes([key]): 0 for key in range(0, 80, 3)}
     ordered = OrderedMap(plain)
     for step in range(6000):

@@ -22,7 +22,7 @@ def test_key_comes_back(key):
     assert exactly(state.keys(), [key]) and key in state
     state.remove(key)
     assert state.is_empty()
-    keys = hf.keys.Keys()
+    keys = hf.engine.statecodec.keys.Keys()
     held = keys.column([key, key])
     assert held[0] == held[1] and exactly(keys.given(held), [key, key])
     assert keys.codec.pack(held)
@@ -33,9 +33,9 @@ def test_key_comes_back(key):
     ("7", 7, False), (1, True, False), (1, 1.0, False), ("a", ("a", 1), False),
 ])
 def test_keys_have_the_type_that_the_state_has(was, now, found):
-    keys = hf.keys.Keys()
+    keys = hf.engine.statecodec.keys.Keys()
     (before,) = keys.column([was])
-    again = hf.keys.Keys(keys.stored)
+    again = hf.engine.statecodec.keys.Keys(keys.stored)
     if found:
         held = again.column([now])
         assert keys.codec.pack([before]) == again.codec.pack(held) or isinstance(was, tuple)
@@ -49,12 +49,12 @@ def test_keys_have_the_type_that_the_state_has(was, now, found):
 @pytest.mark.parametrize("key", [b"a", "a", date(2026, 1, 31)])
 def test_keys_that_were_declared_as_bytes_count_as_texts(key):
     """A node names the declared type if no checkpoint has one, as for a savepoint that a program wrote."""
-    declared, undeclared = hf.keys.Keys("bytes"), hf.keys.Keys("bytes")
+    declared, undeclared = hf.engine.statecodec.keys.Keys("bytes"), hf.engine.statecodec.keys.Keys("bytes")
     declared.declare(type(key))
     for keys in (declared, undeclared):
         assert keys.given(keys.column([key])) == [key]
     with pytest.raises(TypeError, match="a key is int, but the stored keys are"):
-        hf.keys.Keys("bytes").declare(int)
+        hf.engine.statecodec.keys.Keys("bytes").declare(int)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -74,18 +74,18 @@ def test_equal_keys_are_one(one, other):
     wraps = [lambda key: key] if isinstance(one, Place) else [lambda key: key, lambda key: (key, 1), lambda key: frozenset([key]), Point]
     for wrap in wraps:
         assert wrap(one) == wrap(other)
-        assert len(set(hf.keys.Keys().column([wrap(one), wrap(other), wrap(one)]))) == 1
+        assert len(set(hf.engine.statecodec.keys.Keys().column([wrap(one), wrap(other), wrap(one)]))) == 1
 
 
 def test_both_zeros_are_one_key_of_a_map():
-    keys = hf.keys.map_keys("a map", float)
+    keys = hf.engine.statecodec.keys.map_keys("a map", float)
     assert keys.encode(-0.0) == keys.encode(0.0) == bytes(8)
 
 
 def test_similar_keys_are_two():
     digits = "1234567890" * 4
     for wrap in (lambda key: key, lambda key: (key, 1)):
-        assert len(set(hf.keys.Keys().column([wrap(Decimal(digits + "1")), wrap(Decimal(digits + "2"))]))) == 2
+        assert len(set(hf.engine.statecodec.keys.Keys().column([wrap(Decimal(digits + "1")), wrap(Decimal(digits + "2"))]))) == 2
 
 
 def test_wrong_key_names_the_state_and_the_remedy():
@@ -99,6 +99,6 @@ def test_wrong_key_names_the_state_and_the_remedy():
             hf.MapStateDescriptor("pages", int, key_type=type_).proto()
     for key in ([1], None, Thing()):
         with pytest.raises(TypeError, match="a key must be str"):
-            hf.keys.Keys().one(key)
+            hf.engine.statecodec.keys.Keys().one(key)
     with pytest.raises(TypeError, match="a tuple with a Color cannot be a key: use something that identifies it"):
-        hf.keys.Keys().one((1, Color.RED))
+        hf.engine.statecodec.keys.Keys().one((1, Color.RED))

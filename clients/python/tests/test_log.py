@@ -8,9 +8,10 @@ import pytest
 from confluent_kafka import KafkaError
 
 import holdfast as hf
-from holdfast import jobreport, kafkawriter
 from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
+from holdfast.connectors.kafka import writer as kafkawriter
+from holdfast.engine.job import jobreport
 
 
 def said(caplog):

@@ -13,7 +13,7 @@ import pytest
 from host import DEADLINE
 
 import holdfast as hf
-from holdfast import nodes
+from holdfast.engine.transport import nodes
 
 PROGRAM = """
 import sys

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from holdfast._proto import operator_pb2 as pb
-from holdfast.samples import drained, shown
+from holdfast.engine.probe.samples import drained, shown
 from holdfast.testing import StreamTest
 
 

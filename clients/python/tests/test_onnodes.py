@@ -4,8 +4,8 @@ import pytest
 
 import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
-from holdfast.fromnodes import Texts
-from holdfast.sourceplan import SourcePlan
+from holdfast.connectors.sourceplan import SourcePlan
+from holdfast.engine.edgecodec.fromnodes import Texts
 
 KAFKA = {"bootstrap.servers": "kafka.invalid:9092"}
 

@@ -13,12 +13,14 @@ from confluent_kafka.admin import OffsetSpec
 from host import DEADLINE
 
 import holdfast as hf
-from holdfast import kafkaclient, kafkaoutage, kafkareader
 from holdfast._proto import operator_pb2 as pb
+from holdfast.connectors.kafka import client as kafkaclient
+from holdfast.connectors.kafka import outage as kafkaoutage
+from holdfast.connectors.kafka import reader as kafkareader
+from holdfast.connectors.kafka.client import Client
+from holdfast.engine.reading.poller import Poller
+from holdfast.engine.transport.session import Inbox
 from holdfast.errors import Failure
-from holdfast.kafkaclient import Client
-from holdfast.poller import Poller
-from holdfast.session import Inbox
 
 GROUP_AUTHORIZATION_FAILED = 30
 SPLIT = pb.Split(topic="t", start_offset=0)

@@ -10,14 +10,14 @@ from test_joincosts import calls
 
 import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
-from holdfast.codec import split
-from holdfast.crossing import Pickled
+from holdfast.engine.chain.task import Task
+from holdfast.engine.edgecodec.crossing import Pickled
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state.workingcopy import Entry, WorkingCopy
+from holdfast.engine.statecodec.codec import split
+from holdfast.engine.transport.session import Inbox
+from holdfast.engine.transport.sinks import BATCH_BYTES, Published
 from holdfast.errors import TooLargeError, culprit
-from holdfast.session import Inbox
-from holdfast.sinks import BATCH_BYTES, Published
-from holdfast.slot import LIMITS
-from holdfast.task import Task
-from holdfast.workingcopy import Entry, WorkingCopy
 
 ASIDE = hf.OutputTag("aside")
 

@@ -10,7 +10,7 @@ from test_task import Run, counter, interrupted
 
 import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
-from holdfast.slot import LIMITS
+from holdfast.engine.slot.slot import LIMITS
 
 LATE = hf.OutputTag("late")
 DISORDER = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(days=1))
@@ -18,10 +18,10 @@ DISORDER = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(days=1))
 
 @pytest.fixture(autouse=True)
 def small(monkeypatch):
-    monkeypatch.setattr("holdfast.task.PIECE", 3)
-    monkeypatch.setattr("holdfast.attempt.PIECE", 3)
-    monkeypatch.setattr("holdfast.stages.PIECE", 3)
-    monkeypatch.setattr("holdfast.workingcopy.PROBED_KEYS", 2)
+    monkeypatch.setattr("holdfast.engine.chain.task.PIECE", 3)
+    monkeypatch.setattr("holdfast.engine.slot.attempt.PIECE", 3)
+    monkeypatch.setattr("holdfast.engine.chain.stages.PIECE", 3)
+    monkeypatch.setattr("holdfast.engine.state.workingcopy.PROBED_KEYS", 2)
 
 
 @hf.stateful(last=hf.ValueStateDescriptor("last", dict))
@@ -103,7 +103,7 @@ def test_an_edge_gets_the_keys_values_and_offsets_of_all_pieces(run):
 
 @pytest.mark.parametrize(("checkpoints", "restored", "asks"), [(True, 0, False), (True, 5, True), (False, 0, True)])
 def test_only_an_attempt_that_begins_empty_stops_asking(run, monkeypatch, checkpoints, restored, asks):
-    monkeypatch.setattr("holdfast.workingcopy.PROBED_KEYS", 0)
+    monkeypatch.setattr("holdfast.engine.state.workingcopy.PROBED_KEYS", 0)
     running = run(counted_words, *['"a"'] * 20)
     stream = running.assign("source", checkpoints=checkpoints, restored_checkpoint_id=restored)
     if asks:

@@ -4,8 +4,8 @@ import zlib
 
 import pytest
 
-from holdfast import placement
 from holdfast._proto import operator_pb2 as pb
+from holdfast.engine.chain import placement
 from holdfast.errors import Failure
 
 

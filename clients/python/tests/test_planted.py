@@ -8,7 +8,13 @@ import planted
 CODE = f"""
 import os, sys; sys.path[:0] = {sys.path!r}
 import planted
-from holdfast import attempt, checkpoint, poller, session, slot, window, workingcopy
+from holdfast.engine.slot import attempt
+from holdfast.engine.slot import checkpoint
+from holdfast.engine.reading import poller
+from holdfast.engine.transport import session
+from holdfast.engine.slot import slot
+from holdfast.engine.transport import sendwindow as window
+from holdfast.engine.state import workingcopy
 modules = attempt, checkpoint, poller, session, slot, window, workingcopy
 classes = [c for m in modules for c in vars(m).values() if isinstance(c, type) and c.__module__ == m.__name__]
 

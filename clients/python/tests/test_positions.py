@@ -9,8 +9,9 @@ import pytest
 from host import DEADLINE
 
 import holdfast as hf
-from holdfast import kafkaclient, kafkareader
 from holdfast._proto import operator_pb2 as pb
+from holdfast.connectors.kafka import client as kafkaclient
+from holdfast.connectors.kafka import reader as kafkareader
 from holdfast.errors import Failure
 
 OUT_OF_RANGE = 1  # the codes of Kafka's protocol
@@ -250,7 +251,7 @@ def test_topics_of_a_pattern(fake):
 
 
 def test_positions_name_what_was_read(fake, source):
-    from holdfast.positions import Positions
+    from holdfast.engine.reading.positions import Positions
 
     broker = fake()
     broker.create("t", 2)
@@ -269,7 +270,7 @@ def test_positions_name_what_was_read(fake, source):
 @pytest.mark.parametrize("end, epoch", [(6, 3), (7, -1)])
 def test_leader_epoch_is_that_of_the_last_record(end, epoch):
     """What follows that record may be of a later epoch: with this one the position would look truncated."""
-    from holdfast.positions import Positions
+    from holdfast.engine.reading.positions import Positions
 
     read, started = Positions([split(5, 2)]), Positions([split(6, 3)])
     read.advance([SimpleNamespace(offset=lambda: 5, leader_epoch=lambda: 3)])

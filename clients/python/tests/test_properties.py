@@ -7,7 +7,7 @@ import sys
 import pytest
 
 import holdfast as hf
-from holdfast.kafkaoutage import Outage
+from holdfast.connectors.kafka.outage import Outage
 
 SERVERS = {"bootstrap.servers": "127.0.0.1:1"}
 

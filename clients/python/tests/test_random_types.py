@@ -15,8 +15,8 @@ from keyedstate import opened
 from test_types import Color, Level, Line, Point, Status, exactly
 
 import holdfast as hf
+from holdfast.engine.statecodec.typedjson import TypedJson
 from holdfast.errors import StateError
-from holdfast.typedjson import TypedJson
 
 LEAVES = {
     int: lambda d: d.randrange(-(2**70), 2**70), float: lambda d: d.choice([d.random() * 10 ** d.randrange(-300, 300), float(d.randrange(9)), math.nan]),

@@ -11,9 +11,9 @@ import pydantic
 import pytest
 
 import holdfast as hf
-from holdfast import rowshape
-from holdfast.rows import reader_of
-from holdfast.rowvalues import to_json
+from holdfast.engine.rowcodec import rowshape
+from holdfast.engine.rowcodec.rows import reader_of
+from holdfast.engine.rowcodec.rowvalues import to_json
 from holdfast.schemas import NO_VALUE
 
 TABLE = json.loads((pathlib.Path(__file__).parents[2] / "conformance/reading.json").read_text(encoding="utf-8"))

@@ -8,9 +8,9 @@ import pytest
 from host import DEADLINE
 
 import holdfast as hf
-from holdfast import jobreport
 from holdfast._proto import job_pb2 as job
-from holdfast.failures import shown
+from holdfast.engine.job import jobreport
+from holdfast.engine.records.failures import shown
 
 GOOD, BROKEN, NULL = b'{"user": "a"}', b"{", None
 

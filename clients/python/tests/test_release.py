@@ -14,13 +14,13 @@ import pytest
 from host import DEADLINE
 
 import holdfast as hf
-from holdfast import readiness
 from holdfast._proto import job_pb2 as job
+from holdfast.engine.probe import readiness
 
 CLIENT = pathlib.Path(__file__).resolve().parent.parent
 PROGRAM = """
 import helper
-from holdfast.release import program_release
+from holdfast.engine.job.release import program_release
 def double(n):
     return n * {factor}
 print(program_release())
@@ -80,11 +80,11 @@ def test_notebooks_are_their_cells(monkeypatch):
     main = type(sys)("__main__")
     main.In, main.get_ipython = ["", "x = 1", "env.execute()"], None
     monkeypatch.setitem(sys.modules, "__main__", main)
-    first = hf.release.program_release()
+    first = hf.engine.job.release.program_release()
     main.In.append("env.execute()")
-    assert hf.release.program_release() == first
+    assert hf.engine.job.release.program_release() == first
     main.In.append("x = 2")
-    assert hf.release.program_release() != first
+    assert hf.engine.job.release.program_release() != first
 
 
 def environment_of(host):
@@ -100,7 +100,7 @@ def test_a_program_stands_by_while_another_release_has_the_job(host, monkeypatch
         RELEASE="v1", FRESH="true", REPLACES_GENERATION="1", DROP_STATES="counter/seen, old/*", READY_FILE=str(ready),
     ).items():
         monkeypatch.setenv(f"HOLDFAST_{name}", value)
-    monkeypatch.setattr("holdfast.execution.MIN_STAND_BY", 0.5)
+    monkeypatch.setattr("holdfast.engine.job.execution.MIN_STAND_BY", 0.5)
     host.answer = job.SubmitResponse(job_id="2" * 32, generation=2, replaces_generation=1)
     seen = []
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from holdfast._proto import job_pb2 as job
-from holdfast.replay import repeats
+from holdfast.engine.reading.replay import repeats
 
 CASES = Path(__file__).parents[3] / "internal/engine/replay/testdata/copies.txt"
 READINGS = [

@@ -13,14 +13,14 @@ import pytest
 
 import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
-from holdfast.crossing import Pickled, Reread
+from holdfast.engine.chain.graph import crossing
+from holdfast.engine.chain.task import Task
+from holdfast.engine.edgecodec.crossing import Pickled, Reread
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state.workingcopy import WorkingCopy
+from holdfast.engine.transport.session import Inbox
+from holdfast.engine.transport.sinks import Published
 from holdfast.errors import Failure, UnreadableError
-from holdfast.graph import crossing
-from holdfast.session import Inbox
-from holdfast.sinks import Published
-from holdfast.slot import LIMITS
-from holdfast.task import Task
-from holdfast.workingcopy import WorkingCopy
 
 NUMBERS = itertools.count()
 ROWS = [b'{"name":"a"}', '{"name":"é"}'.encode()]

@@ -16,8 +16,8 @@ import pydantic
 import pytest
 
 import holdfast as hf
-from holdfast.rows import reader_of
-from holdfast.rowvalues import to_json, to_row
+from holdfast.engine.rowcodec.rows import reader_of
+from holdfast.engine.rowcodec.rowvalues import to_json, to_row
 
 HI = r'"\u0061Gk="'
 

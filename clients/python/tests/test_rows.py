@@ -15,10 +15,10 @@ import pytest
 from goldenrows import GOLDEN, Golden
 
 import holdfast as hf
-from holdfast.columns import declaration
+from holdfast.engine.rowcodec.columns import declaration
+from holdfast.engine.rowcodec.rows import reader_of
+from holdfast.engine.rowcodec.rowvalues import to_row
 from holdfast.errors import UnreadableError
-from holdfast.rows import reader_of
-from holdfast.rowvalues import to_row
 from holdfast.testing import StreamTest
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from holdfast import ListStateDescriptor, MapStateDescriptor, StateTtlConfig, ValueStateDescriptor, savepoint
 from holdfast._proto import state_pb2 as pb
-from holdfast.codec import SCALARS
+from holdfast.engine.statecodec.codec import SCALARS
 from holdfast.errors import HoldfastError, StateError
 
 HOUR = StateTtlConfig(timedelta(hours=1))

@@ -7,7 +7,7 @@ from conftest import CLIENT
 
 FORKS = """
 import multiprocessing, os, signal, time
-from holdfast.signals import Signals
+from holdfast.engine.job.signals import Signals
 
 signals, fork = Signals(), multiprocessing.get_context("fork")
 signals.install()

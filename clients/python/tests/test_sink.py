@@ -13,11 +13,11 @@ import holdfast as hf
 from holdfast import environment
 from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
+from holdfast.engine.job.execution import Execution
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.transport.session import Inbox
+from holdfast.engine.transport.sinks import Published, timed
 from holdfast.errors import Failure
-from holdfast.execution import Execution
-from holdfast.session import Inbox
-from holdfast.sinks import Published, timed
-from holdfast.slot import LIMITS
 
 KEYS = [f"k{n}" for n in range(12)]
 WHERE_JAVA_PUTS_THEM = [1, 1, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0]  # of two partitions

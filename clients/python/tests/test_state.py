@@ -9,14 +9,14 @@ import pytest
 from keyedstate import flushed, forget, opened
 
 import holdfast as hf
-from holdfast import workingcopy
-from holdfast.codec import BOOL, BYTES, FLOAT64, INT64, STRING, codec_of
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state import workingcopy
+from holdfast.engine.state.workingcopy import Elements, Entries, Entry, Request, Values
+from holdfast.engine.statecodec.codec import BOOL, BYTES, FLOAT64, INT64, STRING, codec_of
+from holdfast.engine.statecodec.keys import Keys
 from holdfast.errors import StateError
-from holdfast.keys import Keys
 from holdfast.operatorstate import BroadcastState, OperatorListState
-from holdfast.slot import LIMITS
 from holdfast.state import IntState
-from holdfast.workingcopy import Elements, Entries, Entry, Request, Values
 
 VALUES = json.loads((pathlib.Path(__file__).parents[2] / "conformance/values.json").read_text())
 CODECS = {"string": STRING, "int64": INT64, "float64": FLOAT64, "bool": BOOL, "bytes": BYTES}

@@ -8,8 +8,10 @@ import pytest
 from host import Host
 
 import holdfast as hf
-from holdfast import execution, kafkaclient, slot
 from holdfast._proto import job_pb2 as job
+from holdfast.connectors.kafka import client as kafkaclient
+from holdfast.engine.job import execution
+from holdfast.engine.slot import slot
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import pytest
 
 import holdfast as hf
-from holdfast.streamtypes import result_of_join, table_row
+from holdfast.engine.chain.streamtypes import result_of_join, table_row
 from holdfast.testing import StreamTest
 
 

@@ -7,11 +7,11 @@ import pytest
 
 import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
+from holdfast.engine.chain.task import Task
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state.workingcopy import WorkingCopy
+from holdfast.engine.transport.sinks import HostOutput, Lines, Published
 from holdfast.schemas import batch_deserializer
-from holdfast.sinks import HostOutput, Lines, Published
-from holdfast.slot import LIMITS
-from holdfast.task import Task
-from holdfast.workingcopy import WorkingCopy
 
 
 class Record:

@@ -2,8 +2,8 @@
 
 import pytest
 
-from holdfast import tasktimes
-from holdfast.tasktimes import BACKPRESSURED, BUSY, IDLE, TaskTimes
+from holdfast.engine.slot import tasktimes
+from holdfast.engine.slot.tasktimes import BACKPRESSURED, BUSY, IDLE, TaskTimes
 
 
 def test_times_add_up_and_go_on_while_user_code_is_stuck(monkeypatch: pytest.MonkeyPatch) -> None:

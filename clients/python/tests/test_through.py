@@ -10,8 +10,8 @@ from test_edges import Visit, counter
 
 import holdfast as hf
 from holdfast._proto import job_pb2 as job
+from holdfast.engine.through.through import Lineage
 from holdfast.errors import JobProgramError
-from holdfast.through import Lineage
 
 DAY = 1767225600000  # ms
 

@@ -15,12 +15,12 @@ import holdfast as hf
 from holdfast._proto import error_pb2 as errors
 from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
-from holdfast.eventtime import SourceTimes
-from holdfast.headstart import HeadStart
-from holdfast.positions import Positions
-from holdfast.session import Session
-from holdfast.timerkeys import TimerKey
-from holdfast.totals import Totals
+from holdfast.engine.chain.timerkeys import TimerKey
+from holdfast.engine.probe.totals import Totals
+from holdfast.engine.reading.positions import Positions
+from holdfast.engine.slot.eventtime import SourceTimes
+from holdfast.engine.slot.headstart import HeadStart
+from holdfast.engine.transport.session import Session
 from holdfast.watermarks import millis
 
 

@@ -4,12 +4,12 @@ import random
 
 import pytest
 
-from holdfast import timekeeper
-from holdfast.slot import LIMITS
-from holdfast.timekeeper import Due, Group, Timers
-from holdfast.timerkeys import TimerKey, timer_keys
+from holdfast.engine.chain import timekeeper
+from holdfast.engine.chain.timekeeper import Due, Group, Timers
+from holdfast.engine.chain.timerkeys import TimerKey, timer_keys
+from holdfast.engine.slot.slot import LIMITS
+from holdfast.engine.state.workingcopy import DELETE, PROBED_KEYS, WorkingCopy, split
 from holdfast.timers import TimeDomain
-from holdfast.workingcopy import DELETE, PROBED_KEYS, WorkingCopy, split
 
 
 class Node:

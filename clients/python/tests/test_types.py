@@ -515,7 +515,7 @@ def test_truth_values_and_numbers_of_numpy():
         codec = hf.ValueStateDescriptor("s", type_).codec()
         assert exactly(codec.give(codec.hold(found)), {"high": True, "mean": 1.5})
     for key, held in ((NumpyBool(), True), (Rounded(), 1.5)):
-        keys = hf.keys.Keys()
+        keys = hf.engine.statecodec.keys.Keys()
         assert exactly(keys.given(keys.column([key])), [held])
 
 

@@ -7,8 +7,8 @@ import pytest
 from test_revisions import is_empty, windows_of
 
 import holdfast as hf
+from holdfast.engine.records.failures import PREFIX, Failed, Unit, dead_letter
 from holdfast.errors import Failure
-from holdfast.failures import PREFIX, Failed, Unit, dead_letter
 from holdfast.testing import StreamTest
 
 

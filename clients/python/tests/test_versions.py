@@ -8,10 +8,10 @@ from test_revisions import both, is_empty, shown, windows_of
 
 import holdfast as hf
 from holdfast._proto import job_pb2 as job
-from holdfast.codec import chunk
+from holdfast.engine.chain.timerkeys import TimerKey
+from holdfast.engine.statecodec.codec import chunk
+from holdfast.engine.window.windowstate import _place
 from holdfast.testing import StreamTest
-from holdfast.timerkeys import TimerKey
-from holdfast.windowstate import _place
 
 TENS = hf.TumblingEventTimeWindows.of(10)
 

@@ -12,8 +12,8 @@ from holdfast import (
     TumblingEventTimeWindows,
     flow,
 )
+from holdfast.engine.window.operator import WindowOperator
 from holdfast.testing import StreamTest
-from holdfast.windowoperators import WindowOperator
 
 SECONDS, MINUTES = TumblingEventTimeWindows.of(1000), TumblingEventTimeWindows.of(60_000)
 
@@ -250,7 +250,7 @@ def test_only_sinks_that_append_get_a_final_and_only_after_provisional_results(t
 
 def test_many_provisional_inputs_make_early_results_rarer(monkeypatch):
     """Each early result reads all inputs, so one after each batch would make the work grow with the square of the keys."""
-    monkeypatch.setattr("holdfast.windowoperators.INPUTS_PER_SECOND", 10)
+    monkeypatch.setattr("holdfast.engine.window.operator.INPUTS_PER_SECOND", 10)
     read, merge = [], WindowOperator._merged_with
     monkeypatch.setattr(WindowOperator, "_merged_with", lambda *args: read.append(1) or merge(*args))
     test = StreamTest(lambda words: counts(words, early_results=1000).window_all(MINUTES).early_results(1000).sum(lambda row: row[3]))

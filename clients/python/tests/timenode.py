@@ -5,8 +5,8 @@ import threading
 from host import cut
 
 from holdfast._proto import operator_pb2 as pb
-from holdfast.timerkeys import TimerKey
-from holdfast.workingcopy import DELETE
+from holdfast.engine.chain.timerkeys import TimerKey
+from holdfast.engine.state.workingcopy import DELETE
 
 EVENT, CLOCK, COUNT, SILENCE, DATA, WINDOWS = 11, 12, 7, 13, 14, 15  # numbers of states
 

@@ -101,7 +101,7 @@ func TestRunLocal_ABugAndAFreshStart(t *testing.T) {
 		return runPythonLocally(t, dir, program, flags...)
 	}
 	out, code := run("1 / int(row['n'])")
-	if last := out[max(strings.LastIndex(out, "Traceback"), 0):]; code != 1 || !strings.Contains(last, `job.py", line 3, in share`) || strings.Contains(last, "/holdfast/task.py") {
+	if last := out[max(strings.LastIndex(out, "Traceback"), 0):]; code != 1 || !strings.Contains(last, `job.py", line 3, in share`) || strings.Contains(last, "/holdfast/engine/chain/task.py") {
 		t.Errorf("want the exit code 1 after the program's own frames, got %d:\n%s", code, out)
 	}
 	if strings.Count(out, "Traceback") != 1 || strings.Count(out, "in.csv line 3") != 1 {

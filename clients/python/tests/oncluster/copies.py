@@ -8,7 +8,7 @@ from typing import Any
 from goldenrows import Golden
 
 import holdfast as hf
-from holdfast.formats import Format
+from holdfast.connectors.formats import Format
 
 KAFKA = {"bootstrap.servers": os.environ["KAFKA"]}
 

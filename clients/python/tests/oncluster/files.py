@@ -13,7 +13,7 @@ from goldenrows import COLUMNS, GOLDEN, Golden
 from jobs import Order, collect, directory, environment, execute, lines, rows, sql, table_sink, unique
 
 import holdfast as hf
-from holdfast import bounded
+from holdfast.engine.job import bounded
 
 
 def test_first_job(monkeypatch):

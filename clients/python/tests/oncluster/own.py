@@ -57,7 +57,7 @@ def test_next_process_gets_the_same_batch_of_a_finished_job(submission, monkeypa
 
 
 def test_rejected_value_stops_the_sink(monkeypatch):
-    monkeypatch.setattr("holdfast.bounded.STUCK_AFTER", 0)
+    monkeypatch.setattr("holdfast.engine.job.bounded.STUCK_AFTER", 0)
     env = environment()
     env.from_collection(["a", "b"]).sink_committed(lambda batch: batch.reject(1, "too rude"))
     with pytest.raises(hf.StatusError, match="cannot write its output"):

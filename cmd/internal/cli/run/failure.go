@@ -38,7 +38,7 @@ func repeatedFailure(job *holdfastv1.JobDescription, since time.Time) *holdfastv
 
 // clientFrames match the stack frames that belong to Holdfast's client libraries and to the language runtimes.
 var clientFrames = []*regexp.Regexp{
-	regexp.MustCompile(`(?m)^  File ".*[/\\]holdfast[/\\]\w+\.py".*\n(    .*\n)*`),
+	regexp.MustCompile(`(?m)^  File ".*[/\\]holdfast[/\\]((engine|connectors)[/\\](\w+[/\\])?)?\w+\.py".*\n(    .*\n)*`),
 	regexp.MustCompile(`(?m)^\t(at (io\.holdfast\.(\w+\.)?[A-Z]|java\.base/java\.(lang\.Thread|util\.concurrent)|io\.grpc\.).*|\.\.\. \d+ more)\n`),
 	regexp.MustCompile(`(?m)^    at .*(node_modules/holdfast/|/clients/typescript/(dist|lib)/|node:).*\n`),
 	regexp.MustCompile(`(?m)^(created by )?(github\.com/holdfast-io/holdfast/(internal/|clients/go\.)|runtime[./]|panic\(|sync\.).*\n\t.*\n|^goroutine \d+ .*\n`),

@@ -35,7 +35,7 @@ func TestRepeatedFailure_NeedsABoundedJobAndTheSamePlace(t *testing.T) {
 
 func TestOwnFrames_InEachLanguage(t *testing.T) {
 	for _, c := range []struct{ before, client, own string }{
-		{"Traceback (most recent call last):\n", "  File \"/venv/holdfast/calls.py\", line 9, in map_\n    emit(call(value))\n         ^^^^\n",
+		{"Traceback (most recent call last):\n", "  File \"/venv/holdfast/engine/chain/calls.py\", line 9, in map_\n    emit(call(value))\n         ^^^^\n",
 			"  File \"/shop/job.py\", line 3, in parse\n    return 1 / n\nZeroDivisionError: division by zero"},
 		{"java.lang.ArithmeticException: / by zero\n", "\tat io.holdfast.runtime.Stage.collect(Stage.java:80)\n\tat io.holdfast.DataStream.lambda$map$0(DataStream.java:39)\n",
 			"\tat shop.Job.parse(Job.java:3)"},

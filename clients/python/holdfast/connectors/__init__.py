@@ -1,0 +1,1 @@
+"""Sources and sinks. The nodes run all but those of Kafka."""

@@ -1,0 +1,76 @@
+"""The end offsets that the partitions' leaders have recently reported."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection
+from concurrent.futures import Future
+from functools import partial
+from typing import Any
+
+from confluent_kafka.admin import OffsetSpec
+
+from holdfast.engine.reading.positions import Split
+
+from .client import Client, Futures
+
+ASK_EVERY = 0.5  # s
+PATIENCE = 2.0  # request timeout in seconds; an AdminClient waits for all brokers until then
+LASTS = 2.5  # seconds for which an answer stays valid
+
+
+class Ends:
+    """Requests the end offsets of partitions, once those offsets are needed. Separate requests are needed because a lack of
+    fetched records does not prove that a partition has no more records: the broker may be down, or fetching may be paused because
+    the program is behind."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._wanted = False
+        self._asked = 0.0
+        self._open: Futures = {}
+        self._known: dict[Split, tuple[int, float, float]] = {}  # the end, with the times of the request and the answer
+        self._described: Futures = {}
+        self._partitions: dict[str, int] = {}  # by the topics
+        self._grew = self._told = 0  # how often one of them has risen, and how often when `grown` was last called
+
+    def ask(self, names: Collection[Split]) -> None:
+        """Sends a request if one is due, without waiting. Only the poller's thread calls this method."""
+        if not self._wanted or not names or time.monotonic() - self._asked < ASK_EVERY:
+            return
+        if all(answer.done() for answer in self._open.values()):
+            self._asked, self._open = time.monotonic(), self._client.listed(names, OffsetSpec.latest(), patience=PATIENCE)
+            for name, answer in self._open.items():
+                answer.add_done_callback(partial(self._answered, name, self._asked))
+            self._count({topic for topic, _ in names})
+
+    def _count(self, topics: Collection[str]) -> None:
+        """Asks how many partitions the topics have."""
+        if all(answer.done() for answer in self._described.values()):
+            self._described = self._client.describe(topics, PATIENCE)
+            for topic, answer in self._described.items():
+                answer.add_done_callback(partial(self._counted, topic))
+
+    def _counted(self, topic: str, answer: Future[Any]) -> None:
+        before = self._partitions.get(topic, 0)
+        if answer.exception() is None and len(answer.result().partitions) > before:
+            self._partitions[topic] = len(answer.result().partitions)
+            self._grew += before > 0
+
+    def grown(self) -> bool:
+        """Reports whether a topic has gained partitions since the last call. Only one thread may call this method."""
+        told, self._told = self._told, self._grew
+        return told != self._told
+
+    def _answered(self, name: Split, asked: float, answer: Future[Any]) -> None:
+        if answer.exception() is None and answer.result().offset >= 0:
+            self._known[name] = answer.result().offset, asked, time.monotonic()
+        else:
+            self._known.pop(name, None)
+
+    def recent(self, since: float = 0.0) -> dict[Split, int]:
+        """Returns the known high watermarks that are no older than the given time.monotonic() value. Any thread may call this
+        method.
+        """
+        self._wanted, now = True, time.monotonic()
+        return {name: end for name, (end, asked, at) in self._known.copy().items() if now - at <= LASTS and asked >= since}

@@ -1,0 +1,1 @@
+"""The accumulators of windows, and rolling aggregates."""

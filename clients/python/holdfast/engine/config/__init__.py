@@ -1,0 +1,1 @@
+"""The settings that come from a file or from the environment."""

@@ -1,0 +1,1 @@
+"""Encodes the values that go between subtasks, programs and nodes."""

@@ -1,0 +1,1 @@
+"""Executes a job: submission, releases, readiness, signals, and the slots of a process."""

@@ -1,0 +1,1 @@
+"""Collects totals, notices, samples, times of functions and log lines for heartbeats."""

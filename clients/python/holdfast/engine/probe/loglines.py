@@ -1,0 +1,43 @@
+"""The log lines that a process sends to its nodes (docs/internals/protocol.md, 18.6)."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections import deque
+
+from holdfast._proto import probe_pb2 as probe
+
+from .samples import cut, drained
+
+MAX_LINES, LINE_BYTES = 100, 4 << 10
+
+
+class LogLines(logging.Handler):
+    """Keeps the newest lines until a heartbeat of any slot carries them to a node."""
+
+    def __init__(self) -> None:
+        super().__init__(logging.INFO)
+        self.setFormatter(logging.Formatter("%(name)s: %(message)s"))
+        self._lines: deque[probe.LogLine] = deque(maxlen=MAX_LINES)
+        self._taking = threading.Lock()  # separate from the handler's lock, which is held while user code runs
+        # Add no handler to a root logger that has none: that would silence Python's default output and a later basicConfig.
+        self._logger = logging.root if logging.root.handlers else logging.getLogger("holdfast")
+
+    def install(self) -> None:
+        self._logger.addHandler(self)
+
+    def remove(self) -> None:
+        self._logger.removeHandler(self)
+
+    def emit(self, record: logging.LogRecord) -> None:
+        level = "ERROR" if record.levelno >= logging.ERROR else "WARN" if record.levelno >= logging.WARNING else "INFO"
+        try:
+            text = cut(self.format(record), LINE_BYTES)
+        except Exception:
+            return  # the program's own handler reports it
+        self._lines.append(probe.LogLine(time_ms=int(record.created * 1000), level=level, text=text))
+
+    def take(self) -> list[probe.LogLine]:
+        with self._taking:
+            return drained(self._lines)

@@ -1,0 +1,1 @@
+"""Decides when results are stamped, marked, held and withdrawn (docs/internals/timing.md)."""

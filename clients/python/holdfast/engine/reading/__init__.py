@@ -1,0 +1,1 @@
+"""Polls the source of a subtask, and knows where reading resumes."""

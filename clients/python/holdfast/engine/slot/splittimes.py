@@ -1,0 +1,111 @@
+"""Derives event-time progress from the timestamps of a source's records, and warns about suspicious timestamps
+(docs/internals/protocol.md, 15)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import accumulate
+from operator import sub
+from typing import Any, NamedTuple
+
+from holdfast.engine.probe.totals import moment
+from holdfast.engine.records.origins import UNTIMED, Place
+
+DAY = 86_400_000  # ms
+SECONDS_FROM = 1_000_000_000  # September 2001 in seconds; timestamps from here to today are probably seconds
+
+
+class Newest(NamedTuple):
+    """The event-time progress of one split."""
+
+    time: int  # the highest timestamp that counts
+    data_time: int  # the same, with future timestamps capped at their time of reading
+    offset: int  # the offset of the record with the highest timestamp
+
+
+class SplitTimes:
+    """The newest times of the splits of one source."""
+
+    def __init__(self, task: Any, uid: str, out_of_orderness: int | None, with_clock: bool = True) -> None:
+        """`out_of_orderness` is None if no window or join depends on the order of the records. A test turns `with_clock` off, so
+        that timestamps are not compared with the clock."""
+        self._with_clock = with_clock
+        self._task, self._tally, self._bound = task, task.totals.of(uid), out_of_orderness
+        self.newest: dict[tuple[str, int], Newest] = {}
+
+    def note(self, start: int, stop: int) -> None:
+        """Notes the timestamps of processed records of the current batch."""
+        origins = self._task.origins
+        now = self._task.copy.host_ms() if self._with_clock else -UNTIMED
+        for number, records in origins.runs(start, stop):
+            self._take(origins.splits[number], origins.times(records), records, now)
+
+    def _offset(self, record: int) -> int:
+        return self._task.origins.offset(record)
+
+    def _place(self, split: tuple[str, str, int], record: int) -> Place:
+        return Place(*split, self._offset(record))
+
+    def _take(self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], now: int) -> None:
+        """Records the timestamps of one split's records, in order, given the timestamps and the records' indexes in the batch."""
+        low, high, name = min(times), max(times), split[1:]
+        if not split[1]:
+            return  # revisions that came through a topic
+        if high > now + DAY:
+            at = next(i for i, time in enumerate(times) if time > now + DAY)
+            self._note_ahead(self._place(split, records[at]), times[at], now)
+        if low == UNTIMED or high > now + DAY and not self._task.strict:
+            latest = high if self._task.strict else now + DAY
+            kept = [(time, record) for time, record in zip(times, records) if UNTIMED < time <= latest]
+            if not kept:
+                return
+            times, records = zip(*kept)
+            low, high = min(times), max(times)
+        if high >= SECONDS_FROM and low <= (now + DAY) // 1000 and self._with_clock:
+            self._look_for_seconds(split, times, records, now)
+        before = self.newest.get(name)
+        if self._bound is not None and max(high, before.time if before else high) - low > self._bound:
+            self._look_for_disorder(split, times, records, before)
+        data_time = high if self._task.strict else min(high, now)
+        if before is None or high > before.time:
+            data_time = max(data_time, before.data_time) if before else data_time
+            self.newest[name] = Newest(high, data_time, self._offset(records[times.index(high)]))
+        elif data_time > before.data_time:
+            self.newest[name] = before._replace(data_time=data_time)
+
+    def _note_ahead(self, place: Place, time: int, now: int) -> None:
+        unit = next((name for name, per_ms in (("nanoseconds", 10**6), ("microseconds", 10**3)) if time > now * per_ms // 10), "")
+        cause = f"It looks like {unit}, and times must be in ms" if unit else "Check the clock of its producer"
+        effect = "In strict time it makes older records late" if self._task.strict else "Such records do not move time"
+        self._tally.notice(
+            "timestamps-ahead", f"{place} has the time {moment(time)}, more than a day ahead of the clock. {cause}. {effect}"
+        )
+
+    def _look_for_seconds(self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], now: int) -> None:
+        for time, record in () if "timestamps-in-seconds" in self._tally.notices else zip(times, records):
+            if SECONDS_FROM <= time <= (now + DAY) // 1000:
+                return self._tally.notice("timestamps-in-seconds", (
+                    f"{self._place(split, record)} has the time {time}, which is {moment(time)}. It looks like seconds, and "
+                    "times must be in ms since 1970: multiply it by 1000"
+                ))
+
+    def _look_for_disorder(
+        self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], before: Newest | None
+    ) -> None:
+        """Warns about the first record that is further out of order than the watermark strategy allows, and names the earlier
+        record with the higher timestamp.
+        """
+        bound: Any = self._bound
+        if times[0] >= (before.time if before else times[0]) - bound and sorted(times) == times:
+            return
+        highs = list(accumulate(times, max, initial=before.time if before else times[0]))
+        if max(map(sub, highs, times)) <= bound:
+            return
+        at = next(i for i, time in enumerate(times) if highs[i] - time > bound)
+        earlier = before.offset if before and before.time == highs[at] else self._offset(records[times.index(highs[at])])
+        self._bound = None
+        self._tally.notice("out-of-order", (
+            f"{self._place(split, records[at])} has the time {moment(times[at])}, and came after offset {earlier} with the "
+            f"time {moment(highs[at])}. That is more than the out-of-orderness of {bound} ms, so such records may be late: "
+            "correct the timestamps, or allow more with for_bounded_out_of_orderness"
+        ))

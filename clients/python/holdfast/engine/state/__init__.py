@@ -1,0 +1,1 @@
+"""Keyed state in memory: the working copy and its undo log."""

@@ -1,0 +1,1 @@
+"""Encodes and copies keys and values, and migrates older values."""

@@ -1,0 +1,1 @@
+"""Passes a keyed stream through a Kafka topic."""

@@ -1,0 +1,485 @@
+"""The stored windows of a key. One value holds all open windows. The values in those windows are also stored individually if a
+function needs to see each value. All clients use this format (docs/internals/protocol.md, 16)."""
+
+from __future__ import annotations
+
+import dataclasses
+import struct
+import weakref
+from bisect import bisect_left, bisect_right, insort
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import repeat
+from operator import itemgetter
+from types import NoneType
+from typing import Any
+
+from msgspec.msgpack import decode
+
+from holdfast.descriptors import MapStateDescriptor, StateDescriptor
+from holdfast.engine.state.decoded import Decoded
+from holdfast.engine.state.undo import MISSING, Undo
+from holdfast.engine.state.workingcopy import Table, WorkingCopy
+from holdfast.engine.statecodec.codec import Codec, same
+from holdfast.engine.statecodec.copies import shallow_copier
+from holdfast.errors import USER_CODE, StateError
+from holdfast.state import MapState
+
+_PLACE = struct.Struct(">QQ")
+_HELD = itemgetter(1)  # of a map's cell
+SIGN = 1 << 63
+FEWEST_TOGETHER = 4  # fewer values are decoded one by one, through the cache
+FEW_PARTS = 32  # up to this many parts of a key are sorted or copied whenever that is needed
+SLICE, SESSION, BLOCK = 1, 2, 4  # the kinds of parts, by the count of numbers before their accumulators
+NUMBERS = {"int64": "q", "float64": "d"}  # accumulators that need no length, as struct names them
+
+
+class Parts(dict[int, Any]):
+    """The open windows of a key, keyed by the start of each part. A slice is its accumulator, a session is (end, accumulator),
+    and a block of counted values is (end, first time, last time, accumulator)."""
+
+    changed: frozenset[int] = frozenset()
+    """The parts that have changed since the last early results, and the closed sessions whose revision is pending."""
+    notes: tuple[tuple[int, int], ...] = ()
+    """The sessions whose emitted results are outdated. The next result of the enclosing session will replace those results."""
+
+    def copy(self) -> Parts:
+        made = Parts(self)
+        if self.changed or self.notes:
+            made.changed, made.notes = self.changed, self.notes
+        return made
+
+    def starts(self) -> list[int]:
+        """Returns the starts of the parts in order. The list must not be changed, nor used after the parts have changed."""
+        return sorted(self)
+
+    def ascending(self) -> Iterator[int]:
+        """Yields the starts in order. The caller may remove the part that was just yielded."""
+        return iter(sorted(self))
+
+    def between(self, first: int, end: int) -> list[int]:
+        """Returns the starts in a half-open range, in order."""
+        starts = self.starts()
+        return starts[bisect_left(starts, first) : bisect_left(starts, end)]
+
+    def around(self, first: int, last: int) -> Iterable[int]:
+        """Returns at least the starts in an inclusive range and the start before that range, in any order."""
+        return self
+
+
+class ManyParts(Parts):
+    """The parts of a key that has many. Their starts stay sorted, and an undo log gets each change instead of a copy of all
+    parts. Only setting, deleting and `pop` maintain the order, and windows use nothing else."""
+
+    def __init__(self, parts: Parts) -> None:
+        super().__init__(parts)
+        self.changed, self.notes, self._starts = parts.changed, parts.notes, sorted(parts)
+        self._undo: Callable[[], Undo | None] = lambda: None
+
+    def log_to(self, undo: Undo) -> None:
+        """Records all further changes, so that they can be undone."""
+        self._undo = weakref.ref(undo)  # the log refers to the entry, which the garbage collector does not visit
+        undo.field(self, "changed")
+        undo.field(self, "notes")
+
+    def __setitem__(self, start: int, part: Any) -> None:
+        if (undo := self._undo()) is not None:
+            undo.steps.append((self._set, (start, self.get(start, MISSING))))
+        self._set(start, part)
+
+    def __delitem__(self, start: int) -> None:
+        self[start] = MISSING
+
+    def pop(self, start: int, default: Any = None) -> Any:
+        part = self.get(start, default)
+        del self[start]
+        return part
+
+    def _set(self, start: int, part: Any) -> None:
+        if part is not MISSING:
+            if start not in self:
+                insort(self._starts, start)
+            dict.__setitem__(self, start, part)
+        elif start in self:
+            del self._starts[bisect_left(self._starts, start)]
+            dict.__delitem__(self, start)
+
+    def starts(self) -> list[int]:
+        return self._starts
+
+    def ascending(self) -> Iterator[int]:
+        starts, index = self._starts, 0
+        while index < len(starts):
+            start = starts[index]
+            yield start
+            index = bisect_right(starts, start)
+
+    def around(self, first: int, last: int) -> Iterable[int]:
+        return self._starts[max(bisect_left(self._starts, first) - 1, 0) : bisect_right(self._starts, last)]
+
+
+class PartFormat:
+    """Writes the parts of a key consecutively, in little-endian order:
+
+        start * 2 + changed | end, not of slices | first and last time, of blocks | accumulator
+
+    An accumulator that is not a number is preceded by its length, in 4 bytes. A note is a session with its start and end swapped.
+    """
+
+    def __init__(self, fields: int, accumulators: Codec) -> None:
+        self._fields, self._codec, self._number = fields, accumulators, accumulators.name in NUMBERS
+        self._head = struct.Struct(f"<{fields}q{NUMBERS.get(accumulators.name, 'I')}")
+        self.head_bytes = self._head.size
+
+    def encode(self, parts: Parts) -> bytes:
+        pack, changed = self._head.pack, parts.changed
+        if self._number and not changed and not parts.notes:
+            if self._fields == SLICE:
+                return b"".join([pack(2 * start, parts[start]) for start in sorted(parts)])
+            return b"".join([pack(2 * start, *parts[start]) for start in sorted(parts)])
+        rows: list[tuple[Any, ...]]
+        if self._fields == SLICE:
+            rows = [(2 * start + (start in changed), parts[start]) for start in sorted(parts)]
+        else:
+            rows = [(2 * start + (start in changed), *parts[start]) for start in sorted(parts)]
+        if self._number:
+            data = b"".join([pack(*row) for row in rows])
+        else:
+            cells = [self._codec.encode(row[-1]) for row in rows]
+            data = b"".join([pack(*row[:-1], len(cell)) + cell for row, cell in zip(rows, cells)])
+        return data + b"".join([pack(2 * end, start, 0) for start, end in parts.notes]) if parts.notes else data
+
+    def decode(self, data: bytes) -> Parts:
+        parts, at = Parts(), 0
+        try:
+            while at < len(data):
+                place, *fields, held = self._head.unpack_from(data, at)
+                at, start = at + self._head.size, place >> 1
+                if not self._number:
+                    length: Any = held
+                    held, at = data[at : at + length], at + length
+                if self._fields == SESSION and fields[0] < start:
+                    parts.notes += ((fields[0], start),)
+                    continue
+                held = held if self._number else self._codec.decode(held)
+                parts[start] = (*fields, held) if fields else held
+                if place & 1:
+                    parts.changed |= {start}
+        except struct.error:
+            at = -1
+        if at != len(data):
+            raise StateError("the stored windows of a key are damaged, or were made by another kind of window")
+        return parts
+
+
+@dataclasses.dataclass(frozen=True)
+class OpenWindows(StateDescriptor):
+    """Declares the state of the open windows."""
+
+    type: Any = bytes
+    encode: Callable[[Any], bytes] = same
+    decode: Callable[[bytes], Any] = same
+
+    def codec(self) -> Codec:
+        return Codec("bytes", self.encode, self.decode)
+
+    def open(self, table: Table, copy: WorkingCopy) -> WindowState:
+        return WindowState(table)
+
+
+class WindowState:
+    """The open windows of the current key. They may be changed in place, as long as nothing has to be undone."""
+
+    def __init__(self, table: Table) -> None:
+        self.table = table
+
+    def get(self) -> dict[int, Any]:
+        """Returns the current parts, by the starts of their slices or sessions."""
+        return dict(self.table.current.value or ())
+
+    def to_change(self) -> Parts:
+        """Returns the current parts in a form whose changes can be undone, if that may become necessary."""
+        held, undo = self.table.current.value, self.table.undo
+        if held is None:
+            return Parts()
+        if type(held) is Parts:
+            if len(held) <= FEW_PARTS:
+                return held if undo is None else held.copy()
+            held = self.table.current.value = ManyParts(held)
+        if undo is not None:
+            held.log_to(undo)
+        return held
+
+    def put(self, held: Parts | None) -> None:
+        self.table.put(self.table.current, held if held or held is not None and held.notes else None)
+
+
+def former_windows(data: bytes) -> tuple[int | None, dict[int, Any], list[int]]:
+    """Decodes a value of the state `windows`, which earlier releases wrote as msgpack. Returns three things: the last ms for
+    which the key's only timer was set (for count windows, the number of values), the parts, and the parts that have changed since
+    the last early results."""
+    held = decode(data)
+    if len(held) == 3:
+        timer, start, part = held
+        return timer, {start: part}, []
+    timer, parts, changed, _ = held
+    return timer, parts, changed or []
+
+
+Declare = Callable[[MapStateDescriptor], MapState[bytes, Any]]
+
+
+class Values:
+    """Stores the values of a key as entries of a map, ordered by time and then by number. Without a type, each value is wrapped
+    in a list, because None would mean no entry."""
+
+    def __init__(self, declare: Declare, type_: Any, name: str = "window-values", optional: bool = False) -> None:
+        """With `optional`, a value is written as a list of one element or of none, and is read as that element or as None."""
+        self._map = declare(MapStateDescriptor(name, type_, key_type=bytes))
+        self._typed = type_ is not None
+        if self._map is None:
+            return
+        self._codec: Codec = self._map._table.kind.codec
+        self._give: Callable[[Any], Any] = self._map._give
+        self._in_list, give = optional or not self._typed, self._codec.give
+        if self._in_list:
+            self._give = Decoded(lambda held: (give(held) or (None,))[0]).give
+
+    def exists(self) -> bool:
+        """Reports whether the job has this state. A state that only earlier releases wrote may be missing."""
+        return self._map is not None
+
+    def hold(self, value: Any) -> Any:
+        """Returns a value in the form in which the state holds it. A typed value must not be None."""
+        return self._map._hold(value) if self._typed else _wrapped(self._map._hold, value)
+
+    def hold_all(self, values: list[Any]) -> list[Any] | None:
+        """Returns the held forms of many values, or None if one of them cannot be stored."""
+        if self._typed and NoneType in set(map(type, values)):
+            return None
+        held = self._codec.hold_together(values if self._typed else [[value] for value in values])
+        if held and max(map(len, held)) <= self._map._short:
+            return held
+        try:
+            return list(map(self._map._hold if self._typed else self.hold, values))
+        except USER_CODE:
+            return None
+
+    def append(self, time: int, value: Any, flag: int = 0) -> int:
+        """Adds a value after the others with the same time, and returns the value's number. `flag` is 0 or SIGN, and is added to
+        that number.
+        """
+        number = self._next_number(time) + flag
+        if value is not None or not self._typed:
+            self._map._insert_run([_place(time, number)], [self.hold(value)])
+        return number
+
+    def extend(self, time: int, held: list[Any]) -> None:
+        """Like `append`, for many held values of one time."""
+        first = self._next_number(time)
+        self._map._insert_run(list(map(_PLACE.pack, repeat(time + SIGN), range(first, first + len(held)))), held)
+
+    def extend_all(self, runs: Mapping[int, list[Any]]) -> None:
+        """Like `extend`, for several times."""
+        for time, held in runs.items():
+            self.extend(time, held)
+
+    def add_held(self, time: int, number: int, held: Any) -> None:
+        """Like `add`, for a held value."""
+        self._map._put(_place(time, number), held)
+
+    def _next_number(self, time: int) -> int:
+        """Returns a number above those of all values of a time, with or without SIGN."""
+        ordered, start = self._map._ordered(), _place(time)
+        if (last := ordered.last(start, _place(time + 1))) is None:
+            return 0
+        number: int = _PLACE.unpack(last)[1]
+        if number >= SIGN and (last := ordered.last(start, _place(time, SIGN))) is not None:
+            number = max(number - SIGN, _PLACE.unpack(last)[1])
+        return number % SIGN + 1
+
+    def add(self, time: int, number: int, value: Any) -> None:
+        """Adds a value. `number` distinguishes the value from other values with the same time."""
+        if self._typed:
+            self._map.put(_place(time, number), value)
+        else:
+            _wrapped(self._map.put, value, _place(time, number))
+
+    def encode(self, value: Any) -> bytes:
+        """Encodes a value as the state would store it."""
+        return self._map._to_bytes(value) if self._typed else _wrapped(self._map._to_bytes, value)  # type: ignore[no-any-return]
+
+    def decode(self, data: bytes) -> Any:
+        value = self._map._of_bytes(data)
+        return value if self._typed else value[0]
+
+    def contains(self, time: int, number: int) -> bool:
+        return _place(time, number) in self._map._ordered()
+
+    def has(self, start: int, end: int) -> bool:
+        """Reports whether there is a value in a half-open range of time."""
+        first = self.first_time(start)
+        return first is not None and first < end
+
+    def places(self, start: int, end: int) -> list[tuple[int, int]]:
+        """Returns the times and numbers of the values in a half-open range of time."""
+        return list(map(_time_and_number, self._map._ordered().between(_place(start), _place(end))))
+
+    def get(self, time: int, number: int) -> Any:
+        cell = self._map._ordered().get(_place(time, number))
+        return None if cell is None else self._decoded([cell])[0]
+
+    def _decoded(self, cells: Iterable[tuple[int, Any]]) -> list[Any]:
+        return self.give_all(list(map(_HELD, cells)))
+
+    def give_all(self, held: list[Any]) -> list[Any]:
+        """Decodes held values. A value that is listed several times becomes several objects."""
+        if len(held) >= FEWEST_TOGETHER and (values := self._codec.give_together(held)) is not None:
+            return [value[0] if value else None for value in values] if self._in_list else values
+        try:
+            return list(map(self._give, held))
+        except StateError as error:
+            raise self._map._at_key(error) from error.__cause__
+
+    def _items(self, keys: list[bytes], cells: Iterable[tuple[int, Any]]) -> list[tuple[int, int, Any]]:
+        return [(time - SIGN, number, value) for (time, number), value in zip(map(_PLACE.unpack, keys), self._decoded(cells))]
+
+    def items(self, start: int, end: int) -> list[tuple[int, int, Any]]:
+        """Returns the values in a half-open range of time, with their times and numbers."""
+        ordered = self._map._ordered()
+        keys = ordered.between(_place(start), _place(end))
+        return self._items(keys, map(ordered.__getitem__, keys)) if keys else []
+
+    def runs(self, start: int, end: int) -> Iterator[tuple[int, list[Any]]]:
+        """Yields each time in a half-open range with its held values, except for the values whose numbers have SIGN."""
+        ordered = self._map._ordered()
+        keys, first = ordered.between(_place(start), _place(end)), 0
+        while first < len(keys):
+            time = _PLACE.unpack(keys[first])[0]
+            flagged = bisect_left(keys, _PLACE.pack(time, SIGN), first)
+            if flagged > first:
+                yield time - SIGN, list(map(_HELD, map(ordered.__getitem__, keys[first:flagged])))
+            first = flagged if flagged == len(keys) else bisect_left(keys, _place(time - SIGN + 1), flagged)
+
+    def take(self, start: int, end: int) -> list[tuple[int, int, Any]]:
+        """Like `items`, but also removes the values."""
+        return self._items(*self._map._remove_between(_place(start), _place(end)))
+
+    def take_some(self) -> list[tuple[int, int, Any]]:
+        """Like `take`, for a bounded number of the earliest values."""
+        end = self._map._ordered().end_of_first_block()
+        return self._items(*self._map._remove_between(b"", end or _place(SIGN)))
+
+    def latest(self, end: int, count: int = 1) -> list[Any]:
+        """Returns `count` copies of the latest value before some time, or Nones if there is no such value."""
+        ordered = self._map._ordered()
+        key = ordered.last(b"", _place(end))
+        return [None] * count if key is None else self.give_all([ordered[key][1]] * count)
+
+    def latest_maker(self, end: int) -> Callable[[], Any]:
+        """Returns a function that makes copies of the latest value before some time, or Nones if there is no such value."""
+        ordered = self._map._ordered()
+        if (key := ordered.last(b"", _place(end))) is None:
+            return NoneType
+        held = [ordered[key][1]]
+        return shallow_copier(self.give_all(held)[0]) or (lambda: self.give_all(held)[0])
+
+    def between(self, start: int, end: int, by_number: bool = False, aside: Sequence[tuple[int, Any]] = ()) -> list[Any]:
+        """Returns the values in a half-open range of time, without their times and numbers. The values are ordered by time or by
+        number. `aside` holds further values with their times.
+        """
+        if not (by_number or aside):
+            ordered = self._map._ordered()
+            return self._decoded(map(ordered.__getitem__, ordered.between(_place(start), _place(end))))
+        places = self.places(start, end)
+        if by_number:
+            places.sort(key=lambda place: place[1])
+        values = [self.get(*place) for place in places]
+        if by_number:
+            return values + [value for _, value in aside]
+        timed = [*zip((time for time, _ in places), values), *aside]
+        return [value for _, value in sorted(timed, key=lambda pair: pair[0])]
+
+    def first_time(self, start: int | None = None) -> int | None:
+        """Returns the time of the earliest value, optionally at or after a given time."""
+        found = self._map._ordered().first(b"" if start is None else _place(start))
+        return None if found is None else _PLACE.unpack(found)[0] - SIGN
+
+    def last_place(self, end: int) -> tuple[int, int] | None:
+        """Returns the time and number of the latest value before the given time."""
+        found = self._map._ordered().last(b"", _place(end))
+        return None if found is None else _time_and_number(found)
+
+    def remove(self, start: int, end: int) -> None:
+        """Removes the values in a half-open range of time."""
+        self._map._remove_between(_place(start), _place(end))
+
+    def remove_one(self, time: int, number: int) -> None:
+        if (place := _place(time, number)) in self._map._ordered():
+            self._map._remove_between(place, place + b"\0")
+
+    def take_all(self) -> list[tuple[int, int, Any]]:
+        """Removes all values, and returns them with their times and numbers."""
+        return self.take(-SIGN, SIGN)
+
+
+def _wrapped(call: Callable[..., Any], value: Any, *before: Any) -> Any:
+    """Wraps a value without a declared type in a list, and passes the list to a method of the state."""
+    if hasattr(value, "_fields"):
+        raise StateError(f"a {type(value).__name__} would be read back from state as a tuple; {_hint(value)}")
+    try:
+        return call(*before, [value])
+    except StateError as error:
+        if type(error) is not StateError:
+            raise  # it is too large
+        raise StateError(f"{error}; {_hint(value)}") from None
+
+
+def _hint(value: Any) -> str:
+    return f"declare the type of the values: returns({type(value).__name__}) on the stream, before key_by"
+
+
+def _place(time: int, number: int = 0) -> bytes:
+    if time >= SIGN:
+        return b"\xff" * _PLACE.size
+    return _PLACE.pack(time + SIGN if time > -SIGN else 0, number)
+
+
+def _time_and_number(key: bytes) -> tuple[int, int]:
+    time, number = _PLACE.unpack(key)
+    return time - SIGN, number
+
+
+SIDES = "left-values", "right-values"
+
+
+def wrapped_sides(types: tuple[Any, Any]) -> list[str]:
+    """Returns the names of a join's states in which values are wrapped in a list."""
+    return [name for name, type_ in zip(SIDES, types) if type_ is None]
+
+
+class BothSides:
+    """The values of two streams in the same windows. Each element is a pair of a side (0 or 1) and the value."""
+
+    def __init__(self, declare: Declare, types: tuple[Any, Any]) -> None:
+        self._sides = [Values(declare, type_, name) for type_, name in zip(types, SIDES)]
+
+    def add(self, time: int, number: int, value: tuple[int, Any]) -> None:
+        side, value = value
+        self._sides[side].add(time, number, value)
+
+    def encode(self, value: tuple[int, Any]) -> bytes:
+        side, value = value
+        return bytes([side]) + self._sides[side].encode(value)
+
+    def decode(self, data: bytes) -> tuple[int, Any]:
+        return data[0], self._sides[data[0]].decode(data[1:])
+
+    def between(self, start: int, end: int, by_number: bool = False, aside: Sequence[tuple[int, Any]] = ()) -> list[list[Any]]:
+        return [
+            values.between(start, end, by_number, [(time, value) for time, (of, value) in aside if of == side])
+            for side, values in enumerate(self._sides)
+        ]
+
+    def remove(self, start: int, end: int) -> None:
+        for side in self._sides:
+            side.remove(start, end)
