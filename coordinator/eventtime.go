@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
@@ -343,7 +344,7 @@ func newestWritten(j jobState, sinkUID string) (newest *holdfastv1.Checkpoint, a
 const DataTimers = "$data-time"
 
 // ProvisionalInputs is the state in which an operator keeps the inputs that may still be withdrawn.
-const ProvisionalInputs = "provisional-inputs"
+const ProvisionalInputs = resultflow.InputsState
 
 // HeldValues is the state in which a busy join stores its newest values together.
 const HeldValues = "held-values"
@@ -351,22 +352,14 @@ const HeldValues = "held-values"
 // WaitingForTimers is the state in which records wait for the event timers of a user's function.
 const WaitingForTimers = "waiting-for-timers"
 
-const defaultMaxIdleLag = 5 * time.Minute
-
 // hasDefinitions reports whether a job has a window or a join that carries an operator definition.
 func hasDefinitions(s *holdfastv1.JobSpec) bool {
 	return slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool { return o.Definition != nil })
 }
 
-// Withdraws reports whether the windows and joins of a job withdraw provisional results.
-func Withdraws(s *holdfastv1.JobSpec) bool {
-	return slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool { return o.Definition.GetWithdraws() })
-}
-
 // ClosesByEventTime reports whether records can be late for an operator.
 func ClosesByEventTime(o *holdfastv1.Operator) bool {
-	d := o.GetDefinition()
-	return d != nil && d.Kind != holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN && !d.Windows.GetProcessingTime() && d.Windows.GetCount() == 0
+	return resultflow.UsesEventTime(o.GetDefinition())
 }
 
 // maxIdleLag returns how long a silent split holds back the data time of a job, or 0 if nothing in the job needs data time.
@@ -378,7 +371,7 @@ func maxIdleLag(s *holdfastv1.JobSpec) time.Duration {
 	for _, o := range s.Operators {
 		unseen = max(unseen, listingInterval(o.Source))
 	}
-	return cmp.Or(time.Duration(s.MaxIdleLagMs)*time.Millisecond, defaultMaxIdleLag) + unseen
+	return cmp.Or(time.Duration(s.MaxIdleLagMs)*time.Millisecond, resultflow.DefaultMaxIdleLag) + unseen
 }
 
 // completesPartitions reports whether an operator is a sink that marks time partitions as complete, as file sinks do with _SUCCESS.
@@ -443,7 +436,7 @@ func markTables(s *holdfastv1.JobSpec, inputs []EdgeView) {
 // describeTime adds the job's event-time settings to an assignment.
 func describeTime(a *holdfastv1.Assign, j jobState, v vertexState) {
 	a.StrictTime = j.Spec.StrictTime
-	a.Withdrawals = Withdraws(j.Spec)
+	a.Withdrawals = resultflow.Withdraws(j.Spec)
 	if a.Withdrawals {
 		a.MaxStateBytes = j.Spec.StateBackend.GetMemoryMaxSize()
 	}

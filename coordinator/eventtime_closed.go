@@ -3,14 +3,13 @@ package coordinator
 import (
 	"math"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // closedWindows describes the windows that a job had discarded as of a checkpoint, including windows discarded before the job
@@ -109,44 +108,16 @@ func reopenWindows(j jobState) {
 
 // closesAtEnd reports whether a chain has a window or a join that must be emptied at the end of the input (rule U8).
 func closesAtEnd(s *holdfastv1.JobSpec, chain []string) bool {
-	takes := takersOfWithdrawals(s)
+	flow := resultflow.Of(s)
 	return slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool {
-		return slices.Contains(chain, o.Uid) && ClosesByEventTime(o) && !takes[o.Uid]
+		return slices.Contains(chain, o.Uid) && ClosesByEventTime(o) && !flow[o.Uid].EndsInUpserts
 	})
 }
 
 // keepsAtEnd reports whether a job has a window or a join that is kept for a later run.
 func keepsAtEnd(s *holdfastv1.JobSpec) bool {
-	takes := takersOfWithdrawals(s)
-	return !s.StrictTime && slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool { return ClosesByEventTime(o) && takes[o.Uid] })
-}
-
-// deadLetterSuffix is the uid suffix of the sinks that clients add for dead letters.
-const deadLetterSuffix = "-dead-letters"
-
-// takersOfWithdrawals returns the operators that can accept withdrawn results. These are the operators from which every path leads
-// to an upsert sink, passing only through windows, joins and stateless functions.
-func takersOfWithdrawals(s *holdfastv1.JobSpec) map[string]bool {
-	takes, consumed, refused := map[string]bool{}, map[string]bool{}, map[string]bool{}
-	for _, o := range slices.Backward(s.Operators) {
-		if o.Sink != nil && strings.HasSuffix(o.Uid, deadLetterSuffix) {
-			continue // a dead-letter sink does not consume the results of its input
-		}
-		passesOn := consumed[o.Uid] && !refused[o.Uid]
-		switch d := o.Definition; {
-		case o.Sink != nil:
-			takes[o.Uid] = traits.OfSink(o.Sink).GetUpserts()
-		case d != nil:
-			takes[o.Uid] = passesOn && d.Withdraws && !d.Windows.GetProcessingTime() && d.Windows.GetCount() == 0
-		default:
-			takes[o.Uid] = passesOn && len(o.States)+len(o.OperatorStates) == 0
-		}
-		for _, in := range o.Inputs {
-			consumed[in.OperatorUid] = true
-			refused[in.OperatorUid] = refused[in.OperatorUid] || !takes[o.Uid]
-		}
-	}
-	return takes
+	flow := resultflow.Of(s)
+	return !s.StrictTime && slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool { return ClosesByEventTime(o) && flow[o.Uid].EndsInUpserts })
 }
 
 // keptAtEnd returns the highest watermark at which any subtask of a chain kept its windows at the end of the input, or nil if none

@@ -17,7 +17,7 @@ func TestClosesAtEnd_DependsOnAllConsumers(t *testing.T) {
 	type path = []*holdfastv1.Operator
 	hours, upsert := &holdfastv1.WindowDefinition{SizeMs: 3_600_000}, func() *holdfastv1.Operator { return sink("postgres", "id") }
 	letters := sink("kafka", "")
-	letters.Uid = deadLetterSuffix
+	letters.Uid = "-dead-letters"
 	for name, c := range map[string]struct {
 		paths  []path
 		closes bool

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // emptyBehind is the backlog, in units, at which a sink stops getting empty units, so that empty units do not use up MaxUnits.
@@ -29,7 +30,7 @@ func (m *Machine) makeUnits(j jobState, p *holdfastv1.Checkpoint) {
 		}
 		if Gathered(sinkSpec(j, s)) {
 			u.CompletedMs, u.WatermarkMs = p.EndedMs, lowestWatermark(j, s, parts)
-			u.InFlight = Withdraws(j.Spec) && slices.ContainsFunc(p.Acks, func(a *holdfastv1.SubtaskAck) bool { return a.InFlightBytes > 0 })
+			u.InFlight = resultflow.Withdraws(j.Spec) && slices.ContainsFunc(p.Acks, func(a *holdfastv1.SubtaskAck) bool { return a.InFlightBytes > 0 })
 		}
 		s.Units = append(s.Units, u)
 	}

@@ -33,12 +33,22 @@ type Revision struct {
 // RevisionOf returns the revision that a [ProcessWindowFunction] is being called for, or nil for a window's first result. `out`
 // must be the collector that the function received.
 func RevisionOf[OUT any](out Collector[OUT]) *Revision {
-	c, ok := out.(*chain.Collector[OUT])
-	if !ok || window.RevisionOf(c) == nil {
+	c, _ := out.(revisionCollector[OUT])
+	return publicRevision(c.revision)
+}
+
+// revisionCollector is the collector that a ProcessWindowFunction gets for a revision.
+type revisionCollector[OUT any] struct {
+	Collector[OUT]
+	revision *window.Revision
+}
+
+func publicRevision(revision *window.Revision) *Revision {
+	if revision == nil {
 		return nil
 	}
 	r := new(Revision)
-	for _, w := range window.RevisionOf(c).Replaces {
+	for _, w := range revision.Replaces {
 		r.Replaces = append(r.Replaces, TimeWindow(w))
 	}
 	return r
@@ -108,8 +118,8 @@ func ReduceWindow[K Key, T any](w *WindowedStream[K, T], uid string, fn ReduceFu
 	return &DataStream[WindowResult[K, T]]{window.Add(&w.windows, uid, aggregate.Kind(fn, "reduce"), chain.IsNilValue(fn), start)}
 }
 
-func asResult[K Key, OUT any](key K, w window.Window, value OUT, out *chain.Collector[WindowResult[K, OUT]]) error {
-	out.Collect(WindowResult[K, OUT]{key, TimeWindow(w), value, RevisionOf[WindowResult[K, OUT]](out)})
+func asResult[K Key, OUT any](key K, pane window.Pane, value OUT, out *chain.Collector[WindowResult[K, OUT]]) error {
+	out.Collect(WindowResult[K, OUT]{key, TimeWindow(pane.Window), value, publicRevision(pane.Revision)})
 	return nil
 }
 
@@ -137,8 +147,11 @@ func ProcessWindowOf[K Key, IN, OUT any](fn func(K, TimeWindow, []IN, Collector[
 func ProcessWindow[K Key, T, OUT any](w *WindowedStream[K, T], uid string, fn ProcessWindowFunction[K, T, OUT]) *DataStream[OUT] {
 	start := func() (window.Contents[T, []T], window.Finisher[K, []T, OUT], any) {
 		fn := chain.Copy(fn)
-		return &window.Listed[T]{}, func(key K, w window.Window, values []T, out *chain.Collector[OUT]) error {
-			return fn.Process(key, TimeWindow(w), values, out)
+		return &window.Listed[T]{}, func(key K, pane window.Pane, values []T, out *chain.Collector[OUT]) error {
+			if pane.Revision != nil {
+				return fn.Process(key, TimeWindow(pane.Window), values, revisionCollector[OUT]{out, pane.Revision})
+			}
+			return fn.Process(key, TimeWindow(pane.Window), values, out)
 		}, fn
 	}
 	return &DataStream[OUT]{window.Add(&w.windows, uid, "values", chain.IsNilValue(fn), start)}

@@ -48,6 +48,6 @@ func (b *planner) submittedBuiltIn(uid string) error {
 	if b.submitted.GetRecordErrorAction() == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP {
 		b.env.Policies[uid] = chain.Skip()
 	}
-	_, err := builtin.AddSubmitted(b.env.Graph, operators[i], operators)
+	_, err := builtin.AddSubmitted(b.env.Graph, operators[i], b.submitted)
 	return err
 }

@@ -15,10 +15,6 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Timer names. A result timer is set to a record's timestamp. The record is emitted when the watermark reaches that time, and the
-// result becomes final when data time reaches the same time.
-const resultTimers, expiryTimers = "result", "expiry"
-
 // addDistinct adds an operator that drops duplicates. A record is a duplicate if it follows an earlier record of the same key by
 // less than the time to live, in event time. Among a key's records with equal timestamps, the one whose bytes sort first counts as
 // the earliest. Records have no fields.
@@ -58,8 +54,6 @@ type distinct struct {
 // Open declares the states.
 func (d *distinct) Open(op *chain.Operator) (err error) {
 	d.op = op
-	op.BuiltIn = true
-	op.Timers()
 	d.results = provisional.OpenResults(op)
 	if d.runs.stored, err = state.NewMap[[]byte](op, state.Spec[[]byte]{Name: "runs"}); err != nil {
 		return err
@@ -87,7 +81,7 @@ func (d *distinct) take(row rounds.Row) error {
 		return err
 	}
 	if late || a.Late {
-		chain.Late(d.op, "", "runs", row)
+		provisional.Late(d.op, "", "runs", row)
 		return nil
 	}
 	kept := false
@@ -127,7 +121,7 @@ func (d *distinct) addFinal(at int64, record []byte) error {
 	switch {
 	case own == nil || window.Later(own.last, d.ttl) <= at:
 		own = &run{first: at, last: at, record: record}
-		if err := d.op.Time.Set(slot.DataTime, d.expiry(own), expiryTimers, true); err != nil {
+		if err := d.setTimer(provisional.ExpiryTimer, slot.DataTime, d.expiry(own)); err != nil {
 			return err
 		}
 	case at > own.last:
@@ -246,7 +240,7 @@ func (d *distinct) update(at int64, revision, final bool) error {
 	case err != nil || record == nil && !emitted:
 		return err
 	case !emitted && at > d.op.Time.Watermark:
-		return d.op.Time.Set(slot.EventTime, at, resultTimers, true)
+		return d.setTimer(provisional.ResultTimer, slot.EventTime, at)
 	}
 	var hash []byte
 	if emitted || !final {
@@ -272,7 +266,7 @@ func (d *distinct) update(at int64, revision, final bool) error {
 // The entry is removed once the result is withdrawn or final.
 func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error {
 	if !withdrawn && !final {
-		if err := d.op.Time.Set(slot.DataTime, at, resultTimers, true); err != nil {
+		if err := d.setTimer(provisional.ResultTimer, slot.DataTime, at); err != nil {
 			return err
 		}
 		return d.emitted.Put(timeKey(at), hash)
@@ -295,24 +289,9 @@ func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error 
 
 // emitResult emits a record with the timestamp `at`. A failure downstream affects only this result.
 func (d *distinct) emitResult(at int64, record []byte, revision bool) error {
-	label := slot.Plain
-	switch {
-	case (revision || d.results.MayChange(at)) && d.results.CanStamp(at):
-		label = d.results.Label(stamp.Place{at}, revision, false)
-	case revision:
-		label = slot.Revised
-	}
-	t := d.op.Task
-	outer := t.OutputAt
-	defer func() { t.OutputAt = outer }()
-	t.OutputAt = chain.OutputTime{Ms: at, Set: true, Label: label}
-	emit := func() error {
-		if revision {
-			d.op.Count(chain.CountRevised)
-		}
-		return d.emit(rounds.Row{Value: record})
-	}
-	_, err := d.op.RunUnit(emit, func() (string, string, chain.Letter) {
+	result := &provisional.Result{Place: stamp.Place{at}, Time: at, Reason: provisional.Due, Revision: revision}
+	emit := func() error { return d.emit(rounds.Row{Value: record}) }
+	err := d.results.EmitUnit(result, emit, func() (string, string, chain.Letter) {
 		value, _, _ := Record(record).Split() // `take` has already validated the record
 		return "result", "the first record of " + slot.ShownTime(at), chain.Letter{"result": chain.TypedValue("json", value)}
 	})
@@ -322,10 +301,20 @@ func (d *distinct) emitResult(at int64, record []byte, revision bool) error {
 	return err
 }
 
+func (d *distinct) setTimer(kind provisional.TimerKind, domain slot.Domain, at int64) error {
+	return provisional.Timer{Kind: kind, Domain: domain, Time: at}.Set(d.op)
+}
+
+// onTimer handles a timer. A ResultTimer is set to a record's timestamp: the record is emitted when the watermark reaches that time, and
+// the result becomes final when data time does.
 func (d *distinct) onTimer(f chain.Firing) error {
 	d.here.Enter()
 	d.results.Begin()
-	withdrawn, final, err := d.inputs.OnTimer(f.Timer)
+	timer, err := provisional.ParseTimer(f.Timer)
+	if err != nil {
+		return err
+	}
+	withdrawn, final, err := d.inputs.OnTimer(&timer)
 	if err != nil {
 		return err
 	}
@@ -334,12 +323,12 @@ func (d *distinct) onTimer(f chain.Firing) error {
 			return err
 		}
 	}
-	switch at := f.Timer.Timestamp; {
+	switch at := timer.Time; {
 	case len(withdrawn) > 0:
 		return d.changed(withdrawn[0].Time)
-	case f.Timer.Name == expiryTimers:
+	case timer.Kind == provisional.ExpiryTimer:
 		return d.expire(at)
-	case f.Timer.Name == resultTimers:
+	case timer.Kind == provisional.ResultTimer:
 		if err := d.update(at, false, at <= d.op.Time.DataTime); err != nil {
 			return err
 		}
@@ -355,7 +344,7 @@ func (d *distinct) expire(through int64) error {
 			return err
 		}
 		if d.expiry(oldest) > through {
-			return d.op.Time.Set(slot.DataTime, d.expiry(oldest), expiryTimers, true)
+			return d.setTimer(provisional.ExpiryTimer, slot.DataTime, d.expiry(oldest))
 		}
 		if err := d.runs.remove(oldest); err != nil {
 			return err

@@ -12,9 +12,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// AddSubmitted adds a built-in operator that the nodes run for a job which a program submitted itself. `job` lists all operators of
-// that job. The operator's edges carry bare records.
-func AddSubmitted(g *chain.Graph, o *holdfastv1.Operator, job []*holdfastv1.Operator) (*chain.Node, error) {
+// AddSubmitted adds a built-in operator that the nodes run for a job which a program submitted itself. The operator's edges
+// carry bare records.
+func AddSubmitted(g *chain.Graph, o *holdfastv1.Operator, job *holdfastv1.JobSpec) (*chain.Node, error) {
 	spec, err := specOf(o)
 	if err != nil {
 		return nil, err

@@ -43,9 +43,9 @@ func addTop(in *Input, uid string, spec Spec) (*Output, error) {
 
 // emitRanks emits the ranking of a window. All rows of the ranking share one stamp, so a new ranking replaces the earlier ranking
 // as a whole.
-func emitRanks(_ string, w window.Window, best [][]byte, out *chain.Collector[rounds.Row]) error {
+func emitRanks(_ string, w window.Pane, best [][]byte, out *chain.Collector[rounds.Row]) error {
 	var revision int64
-	if window.RevisionOf(out) != nil {
+	if w.Revision != nil {
 		revision = 1
 	}
 	for i, value := range best {

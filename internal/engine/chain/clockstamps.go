@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // NoticeClockStamp warns the user if the output of a processing-time timer can reach an operator that uses event time. The timer's
@@ -27,8 +27,7 @@ func (g *Graph) feedsEventTime(from *Node) bool {
 		if !slices.ContainsFunc(n.Inputs, func(in Edge) bool { return after[in.From] }) {
 			continue
 		}
-		if n.closesByEventTime() || n.is(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN) || n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF) ||
-			n.is(holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN) {
+		if resultflow.UsesEventTime(n.Definition()) {
 			return true
 		}
 		after[n] = true

@@ -48,9 +48,8 @@ type Edge struct {
 	// Table is set if the edge carries the table of a join.
 	Table     bool
 	functions []holdfastv1.FunctionKind
-	// `side` is set if the edge carries a side output. `provisional` is set if the edge's values can be provisional. `stamped` is
-	// set if the receiving operator, or an operator further downstream, needs the values' stamps.
-	side, provisional, stamped bool
+	// side is set if the edge carries a side output.
+	side bool
 	// Receive builds the function that receives the edge's records from other subtasks. `check` reports whether the record type can
 	// be sent.
 	Receive func(b *Builder) (func(value []byte) error, error)
@@ -240,14 +239,15 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		if value != nil {
 			room = value
 		}
-		from := b.Task.origin()
+		from := b.Task.Origin()
 		if from.Label != nil && !stamped {
 			from.Label = from.Label.Unstamped()
 		}
 		return out.PutRow(k, value, b.Task.Timestamp(), subtask, from)
 	}
 	// Combine values only if no Guard handles failures, because a failed record cannot be removed from an accumulator.
-	if c.to.combining() != nil && c.to.combining().New != nil && codec.Delimited() && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
+	combines := c.to.combining() != nil && c.to.combining().New != nil && codec.Delimited() && takesShortcuts(b.jobName)
+	if combines && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
 		return combiningInput(b, here, c, send), nil
 	}
 	return UnkeyedInput(b, direct, func(v T) error { return send(v, nil) }), nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // A node runs individual operators of a job that a program has submitted itself. The node's graph contains placeholders for the
@@ -20,20 +21,19 @@ func ForeignInputs[T any](g *Graph, o *holdfastv1.Operator, serializer Serialize
 }
 
 // ConnectForeign connects the output of operator o to the consumers that `job` lists for o. Operator o reads from ForeignInputs.
-func ConnectForeign[T any](s *Stream[T], o *holdfastv1.Operator, job []*holdfastv1.Operator) {
+func ConnectForeign[T any](s *Stream[T], o *holdfastv1.Operator, job *holdfastv1.JobSpec) {
 	n, out := s.Node, s.Out()
-	n.lag = int64(min(o.GetDefinition().GetDataTimeLagMs(), mostLag))
-	for i := range n.Inputs {
-		n.Inputs[i].provisional, n.Inputs[i].stamped = true, true
-	}
-	for _, next := range job {
+	stamped := resultflow.Input{Provisional: true, Stamped: true}
+	n.Flow = resultflow.Foreign(job, o, n.Definition())
+	for _, next := range job.GetOperators() {
 		for i, in := range next.GetInputs() {
 			if in.GetOperatorUid() != n.UID {
 				continue
 			}
 			to := standIn(s.Graph, next.GetUid())
 			for range i + 1 {
-				to.Inputs = append(to.Inputs, Edge{From: n, provisional: true, stamped: true})
+				to.Inputs = append(to.Inputs, Edge{From: n})
+				to.Flow.Inputs = append(to.Flow.Inputs, stamped)
 			}
 			out.consumers = append(out.consumers, consumer[T]{to: to, input: i, open: notHere[T](to)})
 		}

@@ -48,6 +48,8 @@ type Graph struct {
 	NewScheduler func(b *Builder, head *Node) (slot.Task, error)
 
 	writers map[io.Writer]*lineWriter
+	// planned is the number of nodes whose flow MayBeProvisional has planned.
+	planned int
 }
 
 // NewGraph returns a graph without operators.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // Node is one operator of the job graph.
@@ -50,8 +51,8 @@ type Node struct {
 
 	// `sides` holds the side outputs that have been requested, by ID.
 	sides map[string]any
-	// `lag` holds the value for slot.Timed.Lag. It is set when the job is planned.
-	lag int64
+	// Flow says which provisional results reach the operator, and what its consumers need. It is set when the job is planned.
+	Flow resultflow.Operator
 	// deadLetters are the sinks for records that fail in the chain which starts with this operator.
 	deadLetters map[letterRoute]*Node
 }
@@ -62,8 +63,8 @@ type BuiltIn struct {
 	Definition *holdfastv1.OperatorDefinition
 	// Combining is set for a window.
 	Combining *Combining
-	// Finalizes is set for an operator that holds provisional values until they are final.
-	Finalizes bool
+	// Hold is set for an operator that holds provisional values until they are final.
+	Hold *holdfastv1.Hold
 }
 
 // Definition returns the definition of a window or a join, and nil for any other operator.
@@ -82,7 +83,12 @@ func (n *Node) combining() *Combining {
 	return n.BuiltIn.Combining
 }
 
-func (n *Node) finalizes() bool { return n.BuiltIn != nil && n.BuiltIn.Finalizes }
+func (n *Node) hold() *holdfastv1.Hold {
+	if n.BuiltIn == nil {
+		return nil
+	}
+	return n.BuiltIn.Hold
+}
 
 // `apart` reports whether the program wants the operator to begin a chain.
 func (n *Node) apart() bool {

@@ -45,6 +45,8 @@ type Operator struct {
 	Waiting Waiting
 	// Held is nil unless the operator holds values that become due as timers do.
 	Held slot.Due
+	// Lag is the value for slot.Timed.Lag.
+	Lag int64
 	// BuiltIn is set for a window or a join, and WaitsForTable for a plain table join.
 	BuiltIn, WaitsForTable bool
 	// Task is nil while the job is planned. `counts` is the index of the operator's first count among the task's counts.

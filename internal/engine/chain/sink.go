@@ -54,7 +54,7 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 			k.time = b.Task.Timestamp
 		}
 		if n.upserts() {
-			k.upserts = &upsertStamps{out: out, lag: n.lag}
+			k.upserts = &upsertStamps{out: out, lag: n.Flow.Lag}
 			b.Task.OnWithdrawal(n, k.upserts.withdraw)
 		}
 		return UnkeyedInput(b, direct, k.add), nil

@@ -132,6 +132,7 @@ func (g *Graph) Describe(jobName string) (operators []*holdfastv1.Operator, _ er
 		if err != nil {
 			return nil, fmt.Errorf("operator %q: %w", n.UID, err)
 		}
+		n.Flow.Role = n.role() // opening a function may have shown that it has state
 		operators = append(operators, op)
 	}
 	g.addWatermarks(operators)

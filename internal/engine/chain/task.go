@@ -34,15 +34,13 @@ type Task struct {
 	together bool
 	// Firing is the timer that is firing, or nil while a record is processed.
 	Firing *workingcopy.Timer
-	// Revision is the *window.Revision that is being emitted, or nil.
-	Revision any
-	Counts   Counts
+	Counts Counts
 	// `combined` holds the combined part of each record in the run. The slice may be shorter than the run.
 	combined []Combined
 	// `withdrawals` routes withdrawals through the chain.
 	withdrawals withdrawalRoutes
-	// OutputAt may override the timestamp and the label of emitted values.
-	OutputAt  OutputTime
+	// envelope belongs to the value that is on its way through the chain.
+	envelope  Envelope
 	Sinks     []*slot.Output
 	Closers   []func() error
 	Snapshots []func(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
@@ -81,36 +79,13 @@ func (t *Task) Partition() uint32 {
 	return t.Run.Partition(t.Record)
 }
 
-// Timestamp returns the timestamp for values that are emitted now.
-func (t *Task) Timestamp() int64 {
-	if t.OutputAt.Set {
-		return t.OutputAt.Ms
-	}
-	if t.Firing != nil {
-		return t.Firing.Time()
-	}
-	return t.Run.TimestampMillis(t.Record)
-}
-
-// `origin` returns where the current record comes from. The output of a function that processes a whole run at once has no single
+// Origin returns where the current record comes from. The output of a function that processes a whole run at once has no single
 // origin.
-func (t *Task) origin() slot.Origin {
+func (t *Task) Origin() slot.Origin {
 	if label := t.Label(); label != nil || t.together || t.Firing != nil {
 		return slot.Origin{Label: label}
 	}
 	return t.Run.Origin(t.Record)
-}
-
-// Label returns the label of the current value, or nil if the value does not derive from a provisional or revised result.
-func (t *Task) Label() *slot.Label {
-	switch label := t.OutputAt.Label; {
-	case label == nil && t.Firing == nil:
-		return t.Run.Label(t.Record)
-	case label == slot.Plain:
-		return nil
-	default:
-		return label
-	}
 }
 
 // FailedRecords returns the failed records of the current run.

@@ -31,15 +31,6 @@ func DomainName(d slot.Domain) string {
 	return "event time"
 }
 
-// OutputTime overrides the time and the label that emitted values take from the current record or timer.
-type OutputTime struct {
-	// Ms is the timestamp of the emitted values, if Set is true.
-	Ms  int64
-	Set bool
-	// Label, if not nil, is the label of the emitted values.
-	Label *slot.Label
-}
-
 // TimerService gives a function the current time and sets the function's timers. holdfast.TimerService documents the rules.
 type TimerService struct {
 	op   *Operator

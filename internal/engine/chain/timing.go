@@ -44,19 +44,23 @@ var (
 	errNoSecondInput  = errors.New("a stored record waits for a timer on a second keyed input, but the function does not have that input any more")
 )
 
+// AddTiming makes the attempt pass its watermarks to an operator.
+func (b *Builder) AddTiming(op *Operator) *Timing {
+	t := &Timing{Op: op, Task: b.Task, entries: []workingcopy.Entry{}}
+	t.Timed = slot.Timed{Order: op.Node.Order, WaitsForTable: op.WaitsForTable, EndsWithWatermark: op.Node.hold() != nil, Held: op.Held, Lag: op.Lag}
+	op.Time = t
+	b.Runtime.AddTimed(&t.Timed)
+	return t
+}
+
 // keepTime sets up the watermark and the timers of an operator, if the operator's function has asked for its TimerService. `call`
 // handles a timer, and is nil if the operator's function has no OnTimer.
 func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error {
 	if !op.Timed {
 		return nil
 	}
-	t := &Timing{Op: op, Task: b.Task, call: call, entries: []workingcopy.Entry{}}
-	op.Time, op.Fires, t.Order, t.WaitsForTable = t, call != nil, n.Order, op.WaitsForTable
-	t.EndsWithWatermark, t.Held = n.finalizes(), op.Held
-	if op.BuiltIn && b.Runtime.Withdraws() {
-		t.Lag = n.lag
-	}
-	b.Runtime.AddTimed(&t.Timed)
+	t := b.AddTiming(op)
+	t.call, op.Fires = call, call != nil
 	if !op.Keyed || !op.Fires {
 		return nil
 	}
@@ -70,10 +74,6 @@ func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error
 	}
 	return t.UseTimers(op.UID)
 }
-
-// PutOutAt overrides the timestamp of emitted values. The override lasts until PutOutAt is called with an OutputTime that is not
-// set.
-func (t *Timing) PutOutAt(at OutputTime) { t.Task.OutputAt = at }
 
 // Set sets or deletes a timer of the current key.
 func (t *Timing) Set(domain slot.Domain, time int64, name string, set bool) error {
@@ -206,7 +206,6 @@ func (t *Timing) runUnit(code func() error, name func(*slot.RecordError) *slot.R
 	}
 	g.Begin()
 	_, err := g.Unit(func() (*slot.RecordError, error) {
-		t.Task.OutputAt = OutputTime{}
 		failed, err := g.call(-1, code)
 		if failed != nil {
 			failed = name(failed)

@@ -13,8 +13,8 @@ type Count int
 
 // The counts of an operator.
 const (
-	countLate Count = iota
-	countLateEmitted
+	CountLate Count = iota
+	CountLateEmitted
 	countSkipped
 	countDeadLettered
 	CountRevised
@@ -166,7 +166,7 @@ func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.Operator
 	for i, o := range c.operators {
 		v := c.values[o.index:]
 		all[i] = &holdfastv1.OperatorTotals{
-			OperatorUid: o.node.UID, Late: v[countLate], LateEmitted: v[countLateEmitted], Skipped: v[countSkipped], DeadLettered: v[countDeadLettered], Revised: v[CountRevised],
+			OperatorUid: o.node.UID, Late: v[CountLate], LateEmitted: v[CountLateEmitted], Skipped: v[countSkipped], DeadLettered: v[countDeadLettered], Revised: v[CountRevised],
 			Withdrawn: v[countWithdrawn],
 		}
 		of[o.node] = all[i]

@@ -28,7 +28,7 @@ func (op *Operator) RunUnit(code func() error, describe func() (unit, where stri
 	if !op.HasUnits() {
 		return true, code()
 	}
-	record, here, at := t.Record, t.At, t.OutputAt
+	record, here, envelope := t.Record, t.At, t.envelope
 	if t.Firing != nil {
 		record = -1
 	}
@@ -41,7 +41,7 @@ func (op *Operator) RunUnit(code func() error, describe func() (unit, where stri
 	}
 	key, timestamp := op.Key, t.Timestamp()
 	failed, err := t.Guard.Unit(func() (*slot.RecordError, error) {
-		t.At, t.OutputAt = here, at
+		t.At, t.envelope = here, envelope
 		failed, err := once()
 		if failed != nil {
 			unit, where, l := describe()
@@ -50,7 +50,7 @@ func (op *Operator) RunUnit(code func() error, describe func() (unit, where stri
 		return failed, err
 	}, nil)
 	if err == nil {
-		t.At, t.OutputAt = here, at
+		t.At, t.envelope = here, envelope
 	}
 	return failed == nil, err
 }

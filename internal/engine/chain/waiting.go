@@ -153,7 +153,7 @@ func (t *Timing) release() error {
 	if t.Op.Waiting == nil { // the state has been dropped
 		return nil
 	}
-	defer func() { t.Released, t.Task.OutputAt = nil, OutputTime{} }()
+	defer func() { t.Released = nil }()
 	for range releasedAtOnce {
 		t.useTimerKey()
 		r, err := t.Op.Waiting.Take(AnyArgument)
@@ -161,15 +161,17 @@ func (t *Timing) release() error {
 			return err
 		}
 		var value any
-		run := func() (err error) {
+		run := func() error {
 			t.useTimerKey()
-			t.Released, t.Task.OutputAt = r, OutputTime{Ms: r.Time, Set: true, Label: r.Label()}
+			t.Released = r
 			release := t.releasers[r.Argument]
 			if release == nil {
 				return errNoSecondInput
 			}
-			value, err = release(r.Value)
-			return err
+			return t.Task.Send(EnvelopeOf(r.Time, r.Label()), func() (err error) {
+				value, err = release(r.Value)
+				return err
+			})
 		}
 		if err := t.runUnit(run, func(e *slot.RecordError) *slot.RecordError { return r.Name(t.Op, t.keys, value, e) }); err != nil {
 			return err

@@ -74,7 +74,7 @@ func (r *withdrawalRoutes) follow(to route, w Withdrawal) error {
 			return err
 		}
 	}
-	if to.to.needsStamps(to.input) && to.to.passesOn(&to.to.Inputs[to.input]) {
+	if to.to.needsStamps(to.input) && to.to.Flow.PassesOn(&to.to.Flow.Inputs[to.input]) {
 		return r.passOn(to.to, w)
 	}
 	return nil
@@ -141,10 +141,7 @@ func unstamping[T any](t *Task, emit func(T) error) func(T) error {
 		if label.GetStamp() == nil {
 			return emit(v)
 		}
-		before := t.OutputAt.Label
-		defer func() { t.OutputAt.Label = before }()
-		t.OutputAt.Label = label.Unstamped()
-		return emit(v)
+		return t.Send(EnvelopeOf(t.Timestamp(), label.Unstamped()), func() error { return emit(v) })
 	}
 }
 

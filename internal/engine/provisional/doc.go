@@ -1,4 +1,10 @@
-// Package provisional supports results that can be withdrawn (rules U1 to U6 of docs/internals/model/README.md). [Results] stamps and
-// withdraws such results, [Inputs] stores provisional results separately in the receiving operator, and [Final] delays results
-// until they are final.
+// Package provisional owns the timing of results, whose rules are in docs/internals/timing.md. Windows, joins and built-in operators
+// only report to it:
+//
+//   - [Results] stamps, marks, counts and withdraws what they emit.
+//   - [Lifetime] says in which [Phase] a window is, and sets the [Timer] that moves it on.
+//   - [Inputs] keeps their provisional inputs apart, and [Late] counts the records that they cannot use.
+//   - [Hold] delays results for consumers that cannot take them back.
+//
+// The behaviour of release 0.2.0 is one edition of these rules.
 package provisional

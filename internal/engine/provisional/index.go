@@ -1,11 +1,8 @@
 package provisional
 
 import (
-	"encoding/hex"
-	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
@@ -13,10 +10,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	"github.com/holdfast-io/holdfast/internal/stamp"
 )
-
-// Name prefixes of the data-time timers. inputTimers is followed by an origin in hexadecimal. Such a timer fires when that origin's
-// inputs are final. dropTimers is followed by TIME:ORIGIN:VERSION. Such a timer removes withdrawn inputs at the end of the batch.
-const inputTimers, dropTimers = "input:", "drop:"
 
 // An `index` maps each origin to the subtask's keys that hold inputs from that origin. The index is needed because a withdrawal has
 // no key. The index is not stored: each attempt rebuilds it from the inputs' timers, so it is correct even after a rescale. The
@@ -58,9 +51,8 @@ func (x *index) load() error {
 		return nil
 	}
 	err := x.op.Time.EachDataTimer(chain.BeginOfTime, func(t workingcopy.Timer) {
-		name, ours := strings.CutPrefix(chain.FiringOf(t, slot.DataTime).Timer.Name, inputTimers)
-		if origin, valid := parseOrigin(name); ours && valid {
-			x.note(origin, holder{t.Group, strings.Clone(t.Key()), t.Time()})
+		if timer, err := ParseTimer(chain.FiringOf(t, slot.DataTime).Timer); err == nil && timer.Kind == inputTimer {
+			x.addHolder(timer.origin, holder{t.Group, strings.Clone(t.Key()), t.Time()})
 			x.count(t.Time(), inputBytes+len(t.Key()))
 		}
 	})
@@ -79,16 +71,21 @@ func (x *index) add(origin stamp.Origin, at int64) error {
 	if len(x.holders) >= x.purgeAt {
 		x.purge()
 	}
-	x.note(origin, x.current(at))
-	return x.op.Time.Set(slot.DataTime, at, inputTimers+hex.EncodeToString(origin[:]), true)
+	x.addHolder(origin, x.current(at))
+	return x.setTimer(origin, at, true)
 }
 
 // `remove` undoes the effect of `add`.
 func (x *index) remove(origin stamp.Origin, at int64) error {
 	h := x.current(at)
-	x.op.Undo(func() { x.note(origin, h) })
-	x.keep(origin, slices.DeleteFunc(x.holders[origin], func(other holder) bool { return other == h }))
-	return x.op.Time.Set(slot.DataTime, at, inputTimers+hex.EncodeToString(origin[:]), false)
+	x.op.Undo(func() { x.addHolder(origin, h) })
+	x.setHolders(origin, slices.DeleteFunc(x.holders[origin], func(other holder) bool { return other == h }))
+	return x.setTimer(origin, at, false)
+}
+
+func (x *index) setTimer(origin stamp.Origin, at int64, set bool) error {
+	timer := Timer{Kind: inputTimer, origin: origin}
+	return x.op.Time.Set(slot.DataTime, at, timer.Name(), set)
 }
 
 // `count` adds `bytes`, which may be negative, to the size of the inputs with timestamp `at`.
@@ -113,12 +110,12 @@ func (x *index) hasRoom() bool {
 
 func (x *index) current(at int64) holder { return holder{x.op.Group(), string(x.op.Key), at} }
 
-func (x *index) note(origin stamp.Origin, h holder) {
+func (x *index) addHolder(origin stamp.Origin, h holder) {
 	x.holders[origin] = append(x.holders[origin], h)
 	x.latest = max(x.latest, h.time)
 }
 
-func (x *index) keep(origin stamp.Origin, holders []holder) {
+func (x *index) setHolders(origin stamp.Origin, holders []holder) {
 	if len(holders) == 0 {
 		delete(x.holders, origin)
 	} else {
@@ -128,7 +125,7 @@ func (x *index) keep(origin stamp.Origin, holders []holder) {
 
 func (x *index) purge() {
 	for origin, holders := range x.holders {
-		x.keep(origin, slices.DeleteFunc(holders, func(h holder) bool { return h.time <= x.op.Time.Passed }))
+		x.setHolders(origin, slices.DeleteFunc(holders, func(h holder) bool { return h.time <= x.op.Time.Passed }))
 	}
 	x.purgeAt = max(firstPurge, 2*len(x.holders))
 }
@@ -143,27 +140,8 @@ func (x *index) withdraw(w chain.Withdrawal) error {
 		if h.time <= x.op.Time.Passed {
 			continue
 		}
-		name := fmt.Sprintf("%s%d:%x:%d", dropTimers, h.time, w.Origin, w.Version)
-		x.op.Time.SetTimer(slot.DataTime, x.op.Runtime.NewTimer(h.group, slot.Earliest, []byte(h.key), name), true)
+		timer := Timer{Kind: dropTimer, Subject: h.time, origin: w.Origin, version: w.Version}
+		x.op.Time.SetTimer(slot.DataTime, x.op.Runtime.NewTimer(h.group, slot.Earliest, []byte(h.key), timer.Name()), true)
 	}
 	return nil
-}
-
-// parseDrop decodes what follows dropTimers in the name of a timer.
-func parseDrop(name string) (w chain.Withdrawal, valid bool) {
-	fields := strings.Split(name, ":")
-	if len(fields) != 3 {
-		return w, false
-	}
-	var timeErr, versionErr error
-	w.Time, timeErr = strconv.ParseInt(fields[0], 10, 64)
-	w.Origin, valid = parseOrigin(fields[1])
-	w.Version, versionErr = strconv.ParseUint(fields[2], 10, 64)
-	return w, valid && timeErr == nil && versionErr == nil
-}
-
-func parseOrigin(text string) (origin stamp.Origin, valid bool) {
-	b, err := hex.DecodeString(text)
-	copy(origin[:], b)
-	return origin, err == nil && len(b) == len(origin)
 }

@@ -6,12 +6,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 	"github.com/holdfast-io/holdfast/internal/stamp"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // InputsState is the map in which an operator keeps the provisional inputs of a key. Its entries are, in big endian:
@@ -21,7 +21,7 @@ import (
 //
 // All inputs of an origin have the same version. The entry overflowKey holds the latest timestamp of an input for which there was
 // no room.
-const InputsState = "provisional-inputs"
+const InputsState = resultflow.InputsState
 
 const keyBytes, headBytes = 8 + len(stamp.Origin{}) + 4, 8 + 4
 
@@ -78,7 +78,7 @@ func OpenInputs(op *chain.Operator) (*Inputs, error) {
 	if p.values, err = state.NewMap[[]byte](op, state.Spec[[]byte]{Name: InputsState}); err != nil {
 		return nil, err
 	}
-	op.States[len(op.States)-1].OnlyIfRestored = !op.Node.HasProvisionalInput()
+	op.States[len(op.States)-1].OnlyIfRestored = !op.Node.Flow.HasProvisionalInput()
 	if op.Runtime != nil {
 		p.index = newIndex(op)
 		op.Task.OnWithdrawal(op.Node, p.index.withdraw)
@@ -91,7 +91,7 @@ func (p *Inputs) Exist() bool { return p.index != nil }
 
 // Expected reports whether the operator can get provisional values in this attempt.
 func (p *Inputs) Expected() bool {
-	return p.index != nil && p.op.Runtime.Withdraws() && p.op.Node.HasProvisionalInput()
+	return p.index != nil && editionOf(p.op).flowOf(p.op).HasProvisionalInput()
 }
 
 // Admission says what an operator must do with the current value.
@@ -312,8 +312,8 @@ func (p *Inputs) Any() (bool, error) {
 	return len(keys) > 0, err
 }
 
-// Count returns the approximate number of inputs that the key holds.
-func (p *Inputs) Count() (int, error) {
+// count returns the approximate number of inputs that the key holds.
+func (p *Inputs) count() (int, error) {
 	if p.index == nil {
 		return 0, nil
 	}
@@ -341,32 +341,23 @@ func (p *Inputs) Forget(inputs []Input) error {
 	return nil
 }
 
-// IsInputTimer reports whether a timer only serves the provisional inputs.
-func IsInputTimer(t chain.Timer) bool {
-	return t.TimeDomain == slot.DataTime && (strings.HasPrefix(t.Name, inputTimers) || strings.HasPrefix(t.Name, dropTimers))
-}
-
 // OnTimer must be called first for each timer of the operator. It removes and returns the inputs that the timer withdraws, or else
 // the inputs that are final by the timer's time.
-func (p *Inputs) OnTimer(t chain.Timer) (withdrawn, final []Input, err error) {
+func (p *Inputs) OnTimer(t *Timer) (withdrawn, final []Input, err error) {
 	if p.index == nil {
 		return nil, nil, nil
 	}
-	if name, drops := strings.CutPrefix(t.Name, dropTimers); drops {
-		withdrawn, err = p.drop(name)
-	} else if t.Timestamp != slot.Earliest { // withdrawals may still be pending
-		final, err = p.takeFinal(min(t.Timestamp, p.op.Time.DataTime))
+	if t.Kind == dropTimer {
+		withdrawn, err = p.drop(t)
+	} else if t.Time != slot.Earliest { // withdrawals may still be pending
+		final, err = p.takeFinal(min(t.Time, p.op.Time.DataTime))
 	}
 	return withdrawn, final, err
 }
 
-func (p *Inputs) drop(name string) ([]Input, error) {
-	w, valid := parseDrop(name)
-	if !valid {
-		return nil, p.values.Wrap("read", errDamaged)
-	}
-	first, err := p.get(Input{Time: w.Time, Origin: w.Origin})
-	if err != nil || first == nil || first.Version > w.Version {
+func (p *Inputs) drop(t *Timer) ([]Input, error) {
+	first, err := p.get(Input{Time: t.Subject, Origin: t.origin})
+	if err != nil || first == nil || first.Version > t.version {
 		return nil, err
 	}
 	return p.takeOrigin(first)

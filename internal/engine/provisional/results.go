@@ -1,74 +1,192 @@
 package provisional
 
 import (
-	"math"
+	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/stamp"
 )
 
-// Results stamps and withdraws the results of a window or a join. A Results stores nothing: an origin is derived from the key and
-// the place of a result, and versions only increase. Withdrawing a result that was never emitted is harmless.
+// Reason says why an operator has a result.
+type Reason uint8
+
+// The reasons for a result.
+const (
+	// Due means that the watermark has reached the result's timestamp, now or before its input changed.
+	Due Reason = iota
+	// Early is the result so far of an open window.
+	Early
+	// Allowed means that the program has asked for several results: this one is within the allowed lateness, or ends early ones.
+	Allowed
+	// Derived means that a join has used a provisional input, or that the result takes the place of a withdrawn one.
+	Derived
+	// Certain means that the result follows from final values alone, and that nothing can change it.
+	Certain
+)
+
+// Result says that an origin of the current key now has a value.
+type Result struct {
+	// Place distinguishes the origins of a key.
+	Place stamp.Place
+	// Time is the result's timestamp. It must be the same for all results of an origin.
+	Time   int64
+	Reason Reason
+	// Revision is set if the result may replace an earlier one.
+	Revision bool
+}
+
+// IsCorrection reports whether the result is a revision that the program has not asked for. These are counted in the totals.
+func (r *Result) IsCorrection() bool { return r.Revision && r.Reason == Due }
+
+// Results stamps, marks and withdraws the results of an operator. It stores nothing: an origin is derived from the key and the place of a
+// result, and versions only increase.
+//
+// For each record and timer, call Begin, then Withdraw and Emit, and then End.
 type Results struct {
-	op     *chain.Operator
+	op      *chain.Operator
+	edition *edition
+	// stamps is set if a consumer needs stamps.
 	stamps bool
 	// unstampedThrough is the time up to which an earlier version of the program has emitted results without stamps.
 	unstampedThrough int64
 	ownLag           int64
-	stale            []chain.Withdrawal
+	withdrawals      []chain.Withdrawal
+	// invariants is nil outside of tests.
+	invariants *invariants
 }
 
-// OpenResults returns the Results of an operator.
+// OpenResults calls [UseDataTime], and returns the operator's Results.
 func OpenResults(op *chain.Operator) *Results {
-	r := &Results{op: op, stamps: op.Stamps(), ownLag: op.OwnLag()}
+	UseDataTime(op)
+	flow := editionOf(op).flowOf(op)
+	r := &Results{op: op, edition: editionOf(op), stamps: op.Runtime != nil && flow.Stamps, ownLag: flow.OwnLag}
 	if r.stamps {
 		r.unstampedThrough = op.Runtime.UnstampedThrough(op.UID)
+		r.invariants = newInvariants(op)
 	}
 	return r
 }
 
-// Stamps reports whether any operator downstream needs stamps.
-func (r *Results) Stamps() bool { return r.stamps }
+// UseDataTime gives an operator data time and timers. Call it before declaring any state.
+func UseDataTime(op *chain.Operator) {
+	op.BuiltIn, op.Timed = true, true
+	op.Lag = editionOf(op).flowOf(op).Lag
+}
 
-// MayChange reports whether a first result with timestamp `at` needs a stamp, because the operator may still change that result.
+// CanWithdraw reports whether any consumer takes withdrawals. If not, an operator need not work out what to withdraw.
+func (r *Results) CanWithdraw() bool { return r.stamps }
+
+// MayChange reports whether a first result with timestamp `at` gets a stamp, because the operator may still change that result.
 func (r *Results) MayChange(at int64) bool {
-	return r.stamps && min(at, math.MaxInt64-r.ownLag)+r.ownLag > r.op.Time.FinalThrough
+	return r.stamps && later(at, r.ownLag) > r.op.Time.FinalThrough
 }
 
-// CanStamp reports whether a result with timestamp `at` can get a stamp.
-func (r *Results) CanStamp(at int64) bool { return r.stamps && at > r.unstampedThrough }
+// Begin discards the withdrawals of a record or timer that has failed.
+func (r *Results) Begin() { r.withdrawals = r.withdrawals[:0] }
 
-// Label returns the label for the next version of a result of the current key.
-func (r *Results) Label(place stamp.Place, revision, requested bool) *slot.Label {
-	s := r.next(place)
-	s.Requested = requested
-	return &slot.Label{Stamp: &s, Revision: revision}
+// Emit runs `emit`, which passes the values of a result downstream. They get the result's timestamp and label.
+func (r *Results) Emit(result *Result, emit func() error) error {
+	if !r.stamps && !result.Revision {
+		return r.op.Task.Send(chain.EnvelopeOf(result.Time, slot.Plain), emit)
+	}
+	if result.IsCorrection() {
+		r.op.Count(chain.CountRevised)
+	}
+	return r.send(result, emit)
 }
 
-func (r *Results) next(place stamp.Place) stamp.Stamp {
-	return stamp.Stamp{Origin: stamp.OriginOf(r.op.UID, r.op.Key, place), Version: r.op.Runtime.NextNumber()}
+// EmitUnit is like Emit for a result that may fail by itself. See [chain.Operator.RunUnit] for `describe`.
+func (r *Results) EmitUnit(result *Result, emit func() error, describe func() (unit, where string, l chain.Letter)) error {
+	return r.send(result, func() error {
+		done, err := r.op.RunUnit(emit, describe)
+		if done && result.IsCorrection() {
+			r.op.Count(chain.CountRevised)
+		}
+		return err
+	})
 }
 
-// Begin must be called before each record or timer. It discards the withdrawals left by a record or timer that failed.
-func (r *Results) Begin() { r.stale = r.stale[:0] }
+func (r *Results) send(result *Result, emit func() error) error {
+	label := r.labelOf(result)
+	if r.invariants != nil {
+		if err := r.invariants.checkResult(r.originOf(result.Place), label.Stamp); err != nil {
+			return err
+		}
+	}
+	return r.op.Task.Send(chain.EnvelopeOf(result.Time, label), emit)
+}
 
-// Withdraw retracts all results that the current key has emitted for the given place. End emits the withdrawal, after any
-// replacement.
+func (r *Results) labelOf(result *Result) *slot.Label {
+	switch {
+	case r.canStamp(result.Time) && r.isProvisional(result):
+		s := r.nextStamp(result.Place)
+		s.Requested = result.Reason == Early || r.op.Node.Flow.HasEventWindows() && result.Time <= r.op.Time.DataTime
+		return &slot.Label{Stamp: &s, Revision: result.Revision}
+	case !result.Revision:
+		return slot.Plain
+	case result.Reason != Early && result.Reason != Allowed:
+		return slot.Revised
+	case r.stamps || !r.op.Node.Flow.HasEventWindows():
+		return slot.Plain // the earlier result cannot be withdrawn, and this one would be lost if it counted as late
+	}
+	return r.edition.allowedRevision
+}
+
+func (r *Results) isProvisional(result *Result) bool {
+	if result.Reason == Due || result.Reason == Allowed {
+		return result.Revision || r.MayChange(result.Time)
+	}
+	return result.Reason != Certain
+}
+
+func (r *Results) canStamp(at int64) bool { return r.stamps && at > r.unstampedThrough }
+
+func (r *Results) originOf(place stamp.Place) stamp.Origin {
+	return stamp.OriginOf(r.op.UID, r.op.Key, place)
+}
+
+func (r *Results) nextStamp(place stamp.Place) stamp.Stamp {
+	return stamp.Stamp{Origin: r.originOf(place), Version: r.op.Runtime.NextNumber()}
+}
+
+// Withdraw takes back what an origin of the current key has emitted so far, if anything. Call it before emitting the origin's next result.
 func (r *Results) Withdraw(place stamp.Place, at int64) {
-	if r.CanStamp(at) {
-		r.stale = append(r.stale, chain.Withdrawal{Stamp: r.next(place), Time: at})
+	if r.canStamp(at) {
+		r.withdrawals = append(r.withdrawals, chain.Withdrawal{Stamp: r.nextStamp(place), Time: at})
 	}
 }
 
-// End emits the withdrawals that were made since the last call to Begin.
+// End sends the withdrawals. They follow the new results, so that a table never lacks a replaced row.
 func (r *Results) End() error {
-	stale := r.stale
-	r.stale = r.stale[:0]
-	for _, w := range stale {
+	withdrawals := r.withdrawals
+	r.withdrawals = r.withdrawals[:0]
+	for _, w := range withdrawals {
+		if err := r.invariants.checkWithdrawal(w); err != nil {
+			return err
+		}
 		if err := r.op.Withdraw(w); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// NoticeCorrection tells the user about the first window whose result is corrected.
+func (r *Results) NoticeCorrection(window fmt.Stringer) {
+	const kind = "revised"
+	op := r.op
+	if op.Runtime.Noticed(op.UID, kind) {
+		return
+	}
+	op.Runtime.Notice(op.UID, kind, fmt.Sprintf("the input of the window %s%s changed after the window had closed, so its whole result was emitted again. %s",
+		window, keyPhrase(op, "of"), r.edition.revisionEffect))
+}
+
+// keyPhrase names the current key for a notice. A window over all keys has none.
+func keyPhrase(op *chain.Operator, preposition string) string {
+	if len(op.Key) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" %s the key %s", preposition, slot.ShownValue(op.ShownKey(op.Key)))
 }

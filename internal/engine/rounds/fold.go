@@ -169,7 +169,7 @@ func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
 	held, _ := w.entries[f.stored.Index].Value()
 	for len(held) > 0 && !w.trial {
 		p, rest, err := f.stored.Format.Next(held)
-		if err != nil || p.Start > w.place || f.stored.Format.IsReplaced(p) { // the parts were just read and written for this value
+		if err != nil || p.Start > w.place || f.stored.Format.IsBoundsOnly(p) { // the parts were just read and written for this value
 			break
 		}
 		found, held = p, rest

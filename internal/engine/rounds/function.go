@@ -171,9 +171,7 @@ func (c *remoteFunction) keepTime(b *chain.Builder, n *chain.Node) error {
 	if !c.op.Timed {
 		return nil
 	}
-	t := &chain.Timing{Op: c.op, Task: b.Task}
-	c.op.Time, t.Order = t, n.Order
-	b.Runtime.AddTimed(&t.Timed)
+	t := b.AddTiming(c.op)
 	if !c.fn.Timers {
 		return nil
 	}
@@ -302,7 +300,7 @@ func (c *remoteFunction) watermark() int64 {
 // `enter` makes the given row of the batch the current row.
 func (c *remoteFunction) enter(row int) {
 	c.here.Enter()
-	c.task.enter(c.causes[row], c.batch.Times[row])
+	c.task.enter(c.causes[row], c.batch.Times[row], c.labels.at(row))
 }
 
 // lookUpKeys finds the keys of the batch, and brings their states into the working copy.
@@ -357,7 +355,7 @@ func (c *remoteFunction) findKeys() error {
 	grouped := c.op.Runtime.CoPartitioned()
 	for row := range b.Rows {
 		key := b.Rows[row].Key
-		c.task.enter(c.causes[row], b.Times[row])
+		c.task.enter(c.causes[row], b.Times[row], nil)
 		at := int(maphash.Bytes(c.seed, key)) & (size - 1)
 		for ; c.places[at] != 0; at = (at + 1) & (size - 1) {
 			if i := int(c.places[at]) - 1; bytes.Equal(l.key(i), key) && (!grouped || l.groups[i] == c.task.Partition()) {
@@ -435,8 +433,7 @@ func (c *remoteFunction) Emit(output uint32, cause int, r Row, time int64) error
 		c.op.Time.NoticeClockStamp(time)
 	}
 	c.here.Enter()
-	c.task.enter(c.causes[cause], time)
-	c.task.OutputAt.Label = c.labels.at(cause)
+	c.task.enter(c.causes[cause], time, c.labels.at(cause))
 	return c.task.blame(c.outputs[output](r))
 }
 

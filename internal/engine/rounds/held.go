@@ -22,7 +22,7 @@ type heldInRounds struct {
 // Release implements slot.Due.
 func (h heldInRounds) Release(through int64) (last int64, _ error) {
 	err := h.task.fire(h.op, make([]workingcopy.Timer, 1), slot.EventTime, func(_, to int) (_ int, err error) {
-		h.task.Record, h.task.OutputAt = heldCause, chain.OutputTime{}
+		h.task.Resume(heldCause, chain.Envelope{})
 		last, err = h.Due.Release(through)
 		return to, err
 	})
@@ -35,7 +35,7 @@ func (t *task) releaseBefore(op *chain.Operator, timer int64) error {
 		if at, found := op.Held.Next(); !found || at >= timer {
 			break
 		}
-		t.Record, t.OutputAt = heldCause, chain.OutputTime{}
+		t.Resume(heldCause, chain.Envelope{})
 		if _, err := op.Held.Release(timer - 1); err != nil {
 			return err
 		}

@@ -42,8 +42,8 @@ func aggregateRows[ACC any, N number](w *window.Stream[string, Row], uid, kind, 
 	})
 }
 
-func emitNumber[N number](key string, of window.Window, n N, out *chain.Collector[Row]) error {
-	r := resultRow(key, of, binary.LittleEndian.AppendUint64(keyRoom(key), bitsOf(n)), out)
+func emitNumber[N number](key string, of window.Pane, n N, out *chain.Collector[Row]) error {
+	r := resultRow(key, of, binary.LittleEndian.AppendUint64(keyRoom(key), bitsOf(n)))
 	if bitsOf(n) == aggregate.NullBits {
 		r.Value = nil
 	}

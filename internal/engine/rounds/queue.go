@@ -43,7 +43,7 @@ func (q *queue) add(v Row) error {
 			return err
 		}
 	}
-	if label := t.OutputAt.Label; label != nil {
+	if label := t.Envelope().OwnLabel(); label != nil {
 		q.labels = q.labels.with(len(q.values), label)
 	}
 	q.values = append(q.values, v)
@@ -68,8 +68,7 @@ func (q *queue) drop() {
 
 // `enter` makes the i-th value the current value.
 func (q *queue) enter(i int) {
-	q.task.enter(q.causes[i], q.times[i])
-	q.task.OutputAt.Label = q.labels.at(i)
+	q.task.enter(q.causes[i], q.times[i], q.labels.at(i))
 }
 
 // `labels` holds, for each row, a label that overrides the label of the row's record, or nil. Trailing nils are omitted.

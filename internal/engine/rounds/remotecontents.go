@@ -71,6 +71,6 @@ func (c *remoteContents) process(to Effects) error {
 // `blame` records that the operator has failed on a waiting value.
 func (c *remoteContents) blame(v *waitingValue, err error) error {
 	c.here.Enter()
-	c.task.enter(v.cause, v.time)
+	c.task.enter(v.cause, v.time, nil)
 	return c.task.blame(err)
 }

@@ -115,7 +115,8 @@ func (t *task) fireBuiltIn(of *chain.Timing, timers []workingcopy.Timer, domain 
 					return i, err
 				}
 			}
-			t.Record, t.Firing, t.OutputAt = i, &timers[i], chain.OutputTime{}
+			t.Resume(i, chain.Envelope{})
+			t.Firing = &timers[i]
 			if err := of.RunFetched(timers[i], domain); err != nil {
 				return i, t.blame(err)
 			}

@@ -87,7 +87,7 @@ func (t *task) Process(n int) (next int, err error) {
 func (t *task) takeRecords(n, to int) (int, error) {
 	withdrawals := t.Run.HasWithdrawals()
 	for more := true; more; more = n < to && t.Runtime.MayGoOn() {
-		t.Record, t.OutputAt = n, chain.OutputTime{}
+		t.Resume(n, chain.Envelope{})
 		if !withdrawals || !t.Run.IsWithdrawal(n) {
 			if err := t.take(n); err != nil {
 				return n, t.blame(err)
@@ -238,11 +238,12 @@ func (t *task) drainAfter(order int) error {
 
 // drainAside drains a queue while another value is being processed.
 func (t *task) drainAside(q *queue) error {
-	record, at, firing, operator := t.Record, t.OutputAt, t.Firing, t.At
+	record, envelope, firing, operator := t.Record, t.Envelope(), t.Firing, t.At
 	if err := q.drain(); err != nil {
 		return err
 	}
-	t.Record, t.OutputAt, t.Firing, t.At = record, at, firing, operator
+	t.Resume(record, envelope)
+	t.Firing, t.At = firing, operator
 	return nil
 }
 
@@ -268,7 +269,7 @@ func (t *task) work(from, to int, begin func(from, to int) (int, error)) (int, e
 		}
 		q.drop()
 	}
-	t.OutputAt = chain.OutputTime{}
+	t.Resume(t.Record, chain.Envelope{})
 	if ended := t.EndRound(err != nil); ended != nil {
 		err = t.breaks(ended)
 	}
@@ -296,8 +297,8 @@ func (t *task) commit() error {
 }
 
 // `enter` makes a value current. `index` identifies the record or timer of the round that caused the value.
-func (t *task) enter(index int, time int64) {
-	t.Record, t.OutputAt = index, chain.OutputTime{Ms: time, Set: true}
+func (t *task) enter(index int, time int64, label *slot.Label) {
+	t.Resume(index, chain.EnvelopeOf(time, label))
 	if t.timers != nil {
 		t.Firing = &t.timers[min(index, len(t.timers)-1)] // for heldCause, it only matters that some timer fires
 	}

@@ -197,7 +197,6 @@ func (c *remoteFunction) hold(row int) error {
 	if err != nil {
 		return err
 	}
-	c.task.OutputAt.Label = c.labels.at(row)
 	return c.op.Waiting.Hold(chain.WaitingRecord{Time: b.Times[row], Argument: b.Argument, Revision: c.task.Label().IsRevision(), Value: value})
 }
 

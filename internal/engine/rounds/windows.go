@@ -62,15 +62,15 @@ func rowWindows[V any](w *window.Stream[string, Row], uid, kind, typ string, kep
 
 // windowRow emits the result of a window as a row.
 func windowRow[V any](encode func([]byte, V) []byte) window.Finisher[string, V, Row] {
-	return func(key string, of window.Window, value V, out *chain.Collector[Row]) error {
-		out.Collect(resultRow(key, of, encode(keyRoom(key), value), out))
+	return func(key string, of window.Pane, value V, out *chain.Collector[Row]) error {
+		out.Collect(resultRow(key, of, encode(keyRoom(key), value)))
 		return nil
 	}
 }
 
 // emitContent emits the result of a window with Accumulators.
-func emitContent(key string, of window.Window, c windowContent, out *chain.Collector[Row]) error {
-	r := resultRow(key, of, appendRows(keyRoom(key), c.values), out)
+func emitContent(key string, of window.Pane, c windowContent, out *chain.Collector[Row]) error {
+	r := resultRow(key, of, appendRows(keyRoom(key), c.values))
 	r.More.Accumulator = c.accumulator
 	out.Collect(r)
 	return nil
@@ -80,9 +80,9 @@ func emitContent(key string, of window.Window, c windowContent, out *chain.Colle
 func keyRoom(key string) []byte { return append(make([]byte, 0, len(key)+window.NumberBytes), key...) }
 
 // resultRow builds the row of a result. `both` holds the key, followed by the value.
-func resultRow(key string, of window.Window, both []byte, out *chain.Collector[Row]) Row {
+func resultRow(key string, of window.Pane, both []byte) Row {
 	more := &More{Has: HasWindow, Start: of.Start, End: of.End}
-	if r := window.RevisionOf(out); r != nil {
+	if r := of.Revision; r != nil {
 		more.Has, more.Right = more.Has|HasRevision, []byte{}
 		for _, w := range r.Replaces {
 			more.Right = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(more.Right, uint64(w.Start)), uint64(w.End))

@@ -21,13 +21,7 @@ func (w Window) String() string {
 // MaxTime returns the last millisecond of the window.
 func (w Window) MaxTime() int64 { return w.End - 1 }
 
-// Fires reports whether a watermark says that the window is complete.
-func (w Window) Fires(watermark int64) bool { return watermark >= w.MaxTime() }
-
-// GivenUp reports whether the watermark has passed the window's allowed lateness, so that records for the window are late.
-func (w Window) GivenUp(watermark, lateness int64) bool {
-	return watermark >= Later(w.MaxTime(), lateness)
-}
+func (w Window) overlaps(other Window) bool { return w.Start < other.End && other.Start < w.End }
 
 // Later returns the sum of a time and a duration, or the end of time if the sum overflows.
 func Later(at, duration int64) int64 {

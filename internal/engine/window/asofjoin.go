@@ -3,8 +3,6 @@ package window
 import (
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
@@ -32,13 +30,9 @@ type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	decodeRow func(stored []byte) (rowVersion[R], error)
 	found     rowVersion[R]
 	inputs    *provisional.Inputs
-	stamps    *provisional.Results
+	results   *provisional.Results
 	out       *chain.Collector[OUT]
 }
-
-// joinTimers is the name prefix of the timers for values that arrived behind the watermark. The rest of the name is the values'
-// timestamp.
-const joinTimers = "join:"
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
 	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF, LeftOuter: j.join.LeftOuter}
@@ -46,8 +40,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefi
 
 // Open declares the states.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) {
-	j.op, j.time, j.stamps = op, op.Timers(), provisional.OpenResults(op)
-	j.op.BuiltIn = true
+	j.op, j.time, j.results = op, op.Timers(), provisional.OpenResults(op)
 	if j.waiting, err = timelineOf[L](op, LeftState); err != nil {
 		return err
 	}
@@ -67,7 +60,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 	}
 	unpackInto(packs, j.waiting, j.storeRestored)
 	// Results with stamps go through state. A round of the simple mode could not fire their timers in order.
-	if !j.inputs.Exist() && (op.Values == nil || !j.stamps.Stamps()) {
+	if !j.inputs.Exist() && (op.Values == nil || !j.results.CanWithdraw()) {
 		j.held = newHeldByTime(op, j.storeHeld, j.joinHeld)
 	}
 	if j.held != nil {
@@ -109,7 +102,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) storeRestored(at int64, v L) error {
 
 // joinHeld joins a held value if its result is final, and reports whether that was so.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinHeld(at int64, v L) (bool, error) {
-	if at > j.time.DataTime() || j.stamps.MayChange(at) {
+	if at > j.time.DataTime() || j.results.MayChange(at) {
 		return false, nil
 	}
 	return true, j.emit(timed[L]{at: at, v: v}, false, false, j.out)
@@ -117,7 +110,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinHeld(at int64, v L) (bool, error)
 
 // `admit` classifies the current value, and withdraws its earlier versions.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) admit(at int64) (provisional.Admission, error) {
-	j.stamps.Begin()
+	j.results.Begin()
 	a, err := j.inputs.Admit(at)
 	if err != nil {
 		return a, err
@@ -135,7 +128,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 		return err
 	}
 	if a.Late || at <= j.time.DataTime() {
-		chain.Late(j.op, "", LeftState, v) // the row for that time may already be discarded
+		provisional.Late(j.op, "", LeftState, v) // the row for that time may already be discarded
 		return nil
 	}
 	n, before, err := j.waiting.appendAfter(at, 0, v)
@@ -153,8 +146,9 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 		return j.joinAtOnce(timed[L]{at, n, v}, out)
 	}
 	// The row for the value's time may be in the same backlog, so the value waits until the watermark or data time advances.
-	j.op.NoticeBehindWatermark("results are not withdrawn if the table row for their time arrives later")
-	return errors.Join(j.time.Set(slot.DataTime, at, true), j.time.Named(joinTimers+strconv.FormatInt(at, 10)).RegisterEventTimeTimer(Later(reached, 1)))
+	j.results.NoticeBehindWatermark("results are not withdrawn if the table row for their time arrives later")
+	timer := provisional.Timer{Kind: provisional.JoinTimer, Domain: slot.EventTime, Time: Later(reached, 1)}
+	return errors.Join(j.time.Set(slot.DataTime, at, true), timer.About(at).Set(j.op))
 }
 
 // joinAtOnce joins a provisional value behind the watermark, and then withdraws the results of the value's earlier versions.
@@ -165,7 +159,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAtOnce(w timed[L], out *chain.Col
 	if err := j.emit(w, false, j.op.Task.Label().IsRevision(), out); err != nil {
 		return err
 	}
-	return j.stamps.End()
+	return j.results.End()
 }
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT]) error {
@@ -175,7 +169,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[O
 		return err
 	}
 	if a.Late {
-		chain.Late(j.op, "", RightState, r)
+		provisional.Late(j.op, "", RightState, r)
 		return nil
 	}
 	v, err := merged(j.value(r), j.merge, func() (*R, error) { return j.rowAt(at) })
@@ -196,7 +190,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[O
 	if err = errors.Join(err, j.rows.put(at, n, version), j.rowChanged(at)); err != nil {
 		return err
 	}
-	return errors.Join(j.time.RegisterEventTimeTimer(at), j.stamps.End()) // the timer discards the previous row
+	return errors.Join(j.time.RegisterEventTimeTimer(at), j.results.End()) // the timer discards the previous row
 }
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) noticeLateRow(at int64) {
@@ -212,7 +206,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) noticeLateRow(at int64) {
 // rowChanged schedules a revision of the values that are joined with the row version at the given time.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowChanged(at int64) error {
 	through := j.time.CurrentWatermark()
-	if at > through || !j.op.Runtime.Withdraws() {
+	if at > through || !j.results.RevisesJoins() {
 		return nil
 	}
 	next, found, err := j.rows.first(at + 1)
@@ -226,14 +220,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowChanged(at int64) error {
 		if n&flagged == 0 {
 			return nil
 		}
-		return j.revise(at)
+		return provisional.Revise().About(at).Set(j.op)
 	})
-}
-
-// `revise` schedules the values with timestamp `at` to be joined at the end of the batch. This includes values that have already
-// been joined.
-func (j *tableJoinAsOf[K, L, ROW, R, OUT]) revise(at int64) error {
-	return j.op.Time.Set(slot.DataTime, slot.Earliest, revisionTimers+strconv.FormatInt(at, 10), true)
 }
 
 // takeBack removes withdrawn values and rows.
@@ -258,7 +246,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) takeBackValue(at int64, n uint64) err
 		return err
 	}
 	if joined {
-		j.stamps.Withdraw(valueOrigin(at, n), at)
+		j.results.Withdraw(valueOrigin(at, n), at)
 	}
 	return errors.Join(j.waiting.remove(at, n), j.waiting.remove(at, n|flagged))
 }
@@ -292,35 +280,22 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) decodeList(stored []byte) (rowVersion
 }
 
 // OnTimer handles a timer of the current key.
-func (j *tableJoinAsOf[K, L, ROW, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.Collector[OUT]) error {
-	if isPackTimer(timer) {
-		return nil
-	}
-	j.stamps.Begin()
-	withdrawn, _, err := j.inputs.OnTimer(timer)
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) OnTimer(timer provisional.Timer, _ K, out *chain.Collector[OUT]) error {
+	j.results.Begin()
+	withdrawn, _, err := j.inputs.OnTimer(&timer)
 	switch {
 	case err != nil:
-	case provisional.IsInputTimer(timer):
+	case timer.IsForInputs():
 		err = j.takeBack(withdrawn)
-	case timer.Name != "":
-		err = j.joinNamed(timer.Name, out)
+	case timer.HasSubject:
+		err = j.joinAll(timer.Subject, timer.Subject, timer.Kind == provisional.RevisionTimer, out)
 	default:
-		err = j.reach(timer.Timestamp, out)
+		err = j.reach(timer.Time, out)
 	}
 	if err != nil {
 		return err
 	}
-	return j.stamps.End()
-}
-
-// joinNamed joins the values whose timestamp is encoded in the given timer name.
-func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinNamed(name string, out *chain.Collector[OUT]) error {
-	text, revises := strings.CutPrefix(name, revisionTimers)
-	at, err := strconv.ParseInt(strings.TrimPrefix(text, joinTimers), 10, 64)
-	if err != nil {
-		return errWindowState
-	}
-	return j.joinAll(at, at, revises, out)
+	return j.results.End()
 }
 
 // `reach` joins the values with timestamp `at`. If data time has passed that timestamp, it discards everything that later values do
@@ -344,11 +319,11 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[
 			return err
 		}
 	}
-	return j.giveUp(at)
+	return j.discardVersions(at)
 }
 
-// joinAll joins the waiting values in a range of time. If `again` is set, it also joins the values that have already been joined.
-func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, out *chain.Collector[OUT]) error {
+// joinAll joins the waiting values in a range of time. If `revises` is set, it also joins the values that have already been joined.
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, revises bool, out *chain.Collector[OUT]) error {
 	values, err := j.waiting.near(from, to)
 	if err != nil {
 		return err
@@ -358,13 +333,13 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, o
 		if err := j.keepJoined(w); err != nil {
 			return err
 		}
-		if joined && !again {
+		if joined && !revises {
 			continue
 		}
 		if joined {
-			j.stamps.Withdraw(valueOrigin(w.at, w.n), w.at)
+			j.results.Withdraw(valueOrigin(w.at, w.n), w.at)
 		}
-		if err := j.emit(w, joined, again, out); err != nil {
+		if err := j.emit(w, joined, revises, out); err != nil {
 			return err
 		}
 	}
@@ -373,7 +348,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, o
 
 // keepJoined flags a value as joined if the value's row may still change. Otherwise it removes the value.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) keepJoined(w timed[L]) error {
-	if w.at <= j.time.DataTime() || !j.op.Runtime.Withdraws() {
+	if w.at <= j.time.DataTime() || !j.results.RevisesJoins() {
 		return j.waiting.remove(w.at, w.n)
 	}
 	if w.n&flagged != 0 {
@@ -389,22 +364,16 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool
 	if err != nil || row == nil && !j.join.LeftOuter {
 		return err
 	}
-	at := plainAt(w.at)
-	switch {
-	case j.stamps.MayChange(w.at) || revises && j.stamps.Stamps():
-		at.Label = j.stamps.Label(valueOrigin(w.at, w.n), revises, false)
-	case revises:
-		at.Label = slot.Revised
+	result := provisional.Result{Place: valueOrigin(w.at, w.n), Time: w.at, Reason: provisional.Due, Revision: revises}
+	if revises && !joined {
+		result.Reason = provisional.Derived
 	}
-	if joined {
-		j.op.Count(chain.CountRevised)
-	}
-	return j.join.emit(j.op, w.v, row, at, nil, out)
+	return j.results.Emit(&result, func() error { return j.join.emit(j.op, w.v, row, nil, out) })
 }
 
-// giveUp discards all versions of the row up to the given time, except the newest. The newest version is discarded too if it is a
+// discardVersions discards all versions of the row up to the given time, except the newest. The newest version is discarded too if it is a
 // deletion.
-func (j *tableJoinAsOf[K, L, ROW, R, OUT]) giveUp(through int64) error {
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) discardVersions(through int64) error {
 	for {
 		c, err := j.rows.newest(through)
 		if err != nil || !c.Valid() {

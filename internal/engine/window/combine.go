@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/aggregate"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
@@ -70,26 +71,26 @@ func (c *combiner[T, ACC, OUT]) Accumulate(dst, old []byte, v T) ([]byte, error)
 func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
 	inTime, err := false, error(nil)
 	if c.Form == w.op.Node.BuiltIn.Combining.Form {
-		w.open.combined = c
+		w.windows.combined = c
 		inTime, err = w.takeValue(v)
-		w.open.combined = nil
+		w.windows.combined = nil
 	} else { // the windows of the other values were dropped when this version took over
 		_, err = w.takeValue(v)
 	}
 	for i := 0; !inTime && err == nil && i < c.Others; i++ {
-		w.op.CountLate("")
+		provisional.CountLate(w.op, "")
 	}
 	return err
 }
 
 // `accumulate` adds the current record to the old accumulator, and appends the result to dst.
-func (o *openWindows[T, V]) accumulate(dst, old []byte, v T, place int64) ([]byte, error) {
+func (k *keyWindows[T, V]) accumulate(dst, old []byte, v T, place int64) ([]byte, error) {
 	switch {
-	case o.combined == nil:
-		return o.contents.Accumulate(dst, old, v, place)
+	case k.combined == nil:
+		return k.contents.Accumulate(dst, old, v, place)
 	case old == nil:
-		return append(dst, o.combined.Accumulator...), nil
+		return append(dst, k.combined.Accumulator...), nil
 	}
-	o.pair[0].Acc, o.pair[1].Acc = old, o.combined.Accumulator
-	return o.contents.Merge(dst, o.pair[:])
+	k.pair[0].Acc, k.pair[1].Acc = old, k.combined.Accumulator
+	return k.contents.Merge(dst, k.pair[:])
 }

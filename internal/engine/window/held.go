@@ -53,7 +53,7 @@ func newHeld[V any](op *chain.Operator, store func(at int64, v V) error) *held[V
 		own, _ = op.Values.Copier().(func(*V))
 		unshare = func(*V) {}
 	}
-	if own == nil || !op.OwnsValues() {
+	if own == nil || !op.OwnsValues() || !op.TakesShortcuts() {
 		return nil
 	}
 	overhead := int(reflect.TypeFor[heldValue[V]]().Size()) + len(op.Tables)*int(reflect.TypeFor[workingcopy.Entry]().Size())

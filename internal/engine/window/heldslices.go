@@ -3,6 +3,7 @@ package window
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
@@ -54,15 +55,18 @@ func (h *heldSlices) Spill() error {
 // openHeldSlices lets the windows hold slices, unless a record may be undone or may change more than its slice.
 func (s *slicedWindows[T, V]) openHeldSlices() {
 	op := s.Op
-	plain := s.Format.numbers && s.lateness == 0 && s.every == 0 && !s.processing && s.deferred == nil && !s.inputs.Exist()
+	plain := s.inPlace && !s.lifetime.InProcessingTime() && s.deferred == nil && !s.inputs.Exist()
 	if plain && op.Runtime != nil && op.Task.Guard == nil && op.Task.Scheduler == nil {
-		s.apart = &heldSlices{format: s.Format, of: map[workingcopy.Entry][]byte{}}
-		op.Runtime.AddHolder(s.apart)
+		s.heldSlices = &heldSlices{format: s.Format, of: map[workingcopy.Entry][]byte{}}
+		op.Runtime.AddHolder(s.heldSlices)
 	}
 }
 
 // addToHeld adds a value to a held slice, and reports whether it could. None of the slice's windows may have closed.
-func (s *slicedWindows[T, V]) addToHeld(v T, at, start int64, last Window) (added bool, err error) {
+func (s *slicedWindows[T, V]) addToHeld(v T, at, start int64, now provisional.Moment) (added bool, err error) {
+	if s.heldSlices == nil {
+		return false, nil
+	}
 	e, err := s.Op.Entry(s.Index)
 	if err != nil {
 		return false, err
@@ -71,7 +75,7 @@ func (s *slicedWindows[T, V]) addToHeld(v T, at, start int64, last Window) (adde
 	if len(list) < heldSliceBytes {
 		return false, nil
 	}
-	h, rt := s.apart, s.Op.Runtime
+	h, rt := s.heldSlices, s.Op.Runtime
 	held := h.of[e]
 	if place := s.Format.find(held, start); place >= 0 {
 		s.acc, err = s.accumulate(s.acc[:0], held[place:place+NumberBytes], v, at)
@@ -86,10 +90,10 @@ func (s *slicedWindows[T, V]) addToHeld(v T, at, start int64, last Window) (adde
 		return false, nil
 	}
 	slice := Part{Start: start}
-	if err := s.watch(start, last, s.reached()); err != nil {
+	if err := s.watch(start, now); err != nil {
 		return true, err
 	}
-	if err := s.add(&slice, v, at); err != nil {
+	if err := s.addTo(&slice, v, at); err != nil {
 		return true, err
 	}
 	s.scratch = s.Format.append(s.scratch[:0], slice)

@@ -37,7 +37,7 @@ type intervalJoin[K, L, R, OUT any] struct {
 	// it has another partner.
 	rightKept int64
 	inputs    *provisional.Inputs
-	stamps    *provisional.Results
+	results   *provisional.Results
 	// Values are discarded at multiples of `step`, so that not every value needs a timer.
 	step int64
 }
@@ -64,7 +64,8 @@ func (j *intervalJoin[K, L, R, OUT]) Definition() *holdfastv1.OperatorDefinition
 // Open declares the states.
 func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 	j.op, j.time, j.step = op, op.Timers(), max((j.upper-j.lower)/givenUpIn, 1)
-	j.op.BuiltIn, j.leftSpan, j.rightSpan = true, j.upper, -j.lower
+	j.results = provisional.OpenResults(op)
+	j.leftSpan, j.rightSpan = j.upper, -j.lower
 	j.strict = j.op.Runtime != nil && j.op.Runtime.StrictTime()
 	if j.strict { // as Flink's
 		j.step, j.leftSpan, j.rightSpan = 1, max(j.leftSpan, 0), max(j.rightSpan, 0)
@@ -84,7 +85,7 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 	if j.inputs, err = provisional.OpenInputs(op); err != nil {
 		return err
 	}
-	j.stamps, j.rightKept = provisional.OpenResults(op), j.rightSpan
+	j.rightKept = j.rightSpan
 	if j.inputs.Expected() { // a value stays until it is final
 		j.leftSpan, j.rightSpan = max(j.leftSpan, 0), max(j.rightSpan, 0)
 		j.rightKept = j.rightSpan
@@ -99,7 +100,7 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 	unpackInto(packs, j.left.timeline, storeIn(j, &j.left, j.leftSpan))
 	unpackInto(packs, j.right.timeline, storeIn(j, &j.right, j.rightKept))
 	// Stamps and unmatched values refer to the numbers that values have in state.
-	if j.strict || j.inputs.Exist() || j.join.LeftOuter && j.stamps.Stamps() {
+	if j.strict || j.inputs.Exist() || j.join.LeftOuter && j.results.CanWithdraw() {
 		return nil
 	}
 	holdIn(j, &j.right, j.rightKept, packs)
@@ -170,7 +171,7 @@ type arrival struct {
 
 // `admit` classifies the current value, and withdraws its earlier versions.
 func (j *intervalJoin[K, L, R, OUT]) admit(span int64) (a arrival, err error) {
-	j.stamps.Begin()
+	j.results.Begin()
 	a.at = j.time.Timestamp()
 	if a.Admission, err = j.inputs.Admit(a.at); err != nil {
 		return a, err
@@ -182,7 +183,7 @@ func (j *intervalJoin[K, L, R, OUT]) admit(span int64) (a arrival, err error) {
 	}
 	a.Late = a.Late || !inTime
 	if !a.Late && j.alone != nil && !j.strict && max(a.at, a.at+span) <= j.time.CurrentWatermark() {
-		j.op.NoticeBehindWatermark("left values that were emitted without a partner are not withdrawn")
+		j.results.NoticeBehindWatermark("left values that were emitted without a partner are not withdrawn")
 	}
 	return a, j.takeBack(a.Replaced)
 }
@@ -193,7 +194,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) er
 		return err
 	}
 	if a.Late {
-		chain.Late(j.op, "", LeftState, v)
+		provisional.Late(j.op, "", LeftState, v)
 		return nil
 	}
 	others, err := j.right.partners(a.at+j.lower, a.at+j.upper)
@@ -207,14 +208,14 @@ func (j *intervalJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) er
 			return err
 		}
 	} else if unmatched {
-		return j.join.emit(j.op, v, nil, plainAt(a.at), nil, out)
+		return j.emit(&provisional.Result{Time: a.at, Reason: provisional.Certain}, v, nil, out)
 	}
 	for i := range others {
 		if err := j.emitPair(&left, &others[i], false, out); err != nil {
 			return err
 		}
 	}
-	return j.stamps.End()
+	return j.results.End()
 }
 
 func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (uint64, error) {
@@ -242,7 +243,7 @@ func (j *intervalJoin[K, L, R, OUT]) leaveAlone(at int64, n uint64, promptly boo
 	case err != nil || at+j.leftSpan > reached:
 		return err
 	case promptly:
-		return j.op.Time.Set(slot.DataTime, slot.Earliest, revisionTimers, true)
+		return provisional.Revise().Set(j.op)
 	case j.strict:
 		return nil
 	}
@@ -257,7 +258,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 		return err
 	}
 	if a.Late {
-		chain.Late(j.op, "", RightState, v)
+		provisional.Late(j.op, "", RightState, v)
 		return nil
 	}
 	others, err := j.left.partners(a.at-j.upper, a.at-j.lower)
@@ -282,7 +283,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 			return err
 		}
 	}
-	return j.stamps.End()
+	return j.results.End()
 }
 
 func (j *intervalJoin[K, L, R, OUT]) keepRight(a *arrival, v R) (uint64, error) {
@@ -319,7 +320,7 @@ func (j *intervalJoin[K, L, R, OUT]) matchAll(lefts []timed[L]) (withdrawn map[i
 
 // takeUnmatched removes a left value's status as unmatched, and reports whether an emitted result had to be withdrawn.
 func (j *intervalJoin[K, L, R, OUT]) takeUnmatched(at int64, n uint64) (withdrawn bool, err error) {
-	if !j.stamps.Stamps() || at+j.leftSpan > j.time.CurrentWatermark() || j.unmatchedAt(at) <= j.op.Time.Passed {
+	if !j.results.CanWithdraw() || at+j.leftSpan > j.time.CurrentWatermark() || j.unmatchedAt(at) <= j.op.Time.Passed {
 		return false, j.alone.remove(at, n)
 	}
 	waits, err := j.alone.values.Contains(j.alone.key(at, n))
@@ -328,7 +329,7 @@ func (j *intervalJoin[K, L, R, OUT]) takeUnmatched(at int64, n uint64) (withdraw
 	}
 	matched, err := j.right.has(at+j.lower, at+j.upper)
 	if err == nil && !matched {
-		j.stamps.Withdraw(unmatchedOrigin(at, n), j.unmatchedAt(at))
+		j.results.Withdraw(unmatchedOrigin(at, n), j.unmatchedAt(at))
 	}
 	return !matched, err
 }
@@ -344,19 +345,22 @@ func pairOrigin(leftAt int64, left uint64, rightAt int64, right uint64) stamp.Pl
 
 // emitPair joins two values. A pair that replaces a withdrawn result has a stamp too, so that a sink can put the two in order.
 func (j *intervalJoin[K, L, R, OUT]) emitPair(left *timed[L], right *timed[R], replaces bool, out *chain.Collector[OUT]) error {
-	at := plainAt(max(left.at, right.at))
-	if j.stamps.Stamps() {
+	result := provisional.Result{Place: pairOrigin(left.at, left.n, right.at, right.n), Time: max(left.at, right.at), Reason: provisional.Certain}
+	result.Revision = j.op.Task.Label().IsRevision()
+	if j.results.CanWithdraw() {
 		mayChange, err := j.inputs.Any()
 		if err != nil {
 			return err
 		}
-		if replaces || mayChange && at.Ms > j.time.DataTime() {
-			at.Label = j.stamps.Label(pairOrigin(left.at, left.n, right.at, right.n), j.op.Task.Label().IsRevision(), false)
+		if replaces || result.Revision || mayChange && result.Time > j.time.DataTime() {
+			result.Reason = provisional.Derived
 		}
-	} else if j.op.Task.Label().IsRevision() {
-		at.Label = slot.Revised
 	}
-	return j.join.emit(j.op, left.v, &right.v, at, nil, out)
+	return j.emit(&result, left.v, &right.v, out)
+}
+
+func (j *intervalJoin[K, L, R, OUT]) emit(result *provisional.Result, left L, right *R, out *chain.Collector[OUT]) error {
+	return j.results.Emit(result, func() error { return j.join.emit(j.op, left, right, nil, out) })
 }
 
 // takeBack removes withdrawn values, and withdraws the results derived from those values.
@@ -384,7 +388,7 @@ func (j *intervalJoin[K, L, R, OUT]) takeBackLeft(at int64, n uint64) error {
 		return err
 	}
 	return j.right.each(at+j.lower, at+j.upper, func(rightAt int64, right uint64) error {
-		j.stamps.Withdraw(pairOrigin(at, n, rightAt, right), max(at, rightAt))
+		j.results.Withdraw(pairOrigin(at, n, rightAt, right), max(at, rightAt))
 		return nil
 	})
 }
@@ -394,7 +398,7 @@ func (j *intervalJoin[K, L, R, OUT]) takeBackRight(at int64, n uint64) error {
 		return err
 	}
 	return j.left.each(at-j.upper, at-j.lower, func(leftAt int64, left uint64) error {
-		j.stamps.Withdraw(pairOrigin(leftAt, left, at, n), max(leftAt, at))
+		j.results.Withdraw(pairOrigin(leftAt, left, at, n), max(leftAt, at))
 		if j.alone == nil {
 			return nil
 		}
@@ -406,40 +410,37 @@ func (j *intervalJoin[K, L, R, OUT]) takeBackRight(at int64, n uint64) error {
 }
 
 // OnTimer removes withdrawn values, emits left values without a partner, and discards expired values.
-func (j *intervalJoin[K, L, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.Collector[OUT]) error {
-	if isPackTimer(timer) {
-		return nil
-	}
-	j.stamps.Begin()
-	withdrawn, _, err := j.inputs.OnTimer(timer)
+func (j *intervalJoin[K, L, R, OUT]) OnTimer(timer provisional.Timer, _ K, out *chain.Collector[OUT]) error {
+	j.results.Begin()
+	withdrawn, _, err := j.inputs.OnTimer(&timer)
 	if err == nil {
 		err = j.takeBack(withdrawn)
 	}
 	switch {
 	case err != nil:
 		return err
-	case provisional.IsInputTimer(timer):
-		return j.stamps.End()
-	case timer.Name == revisionTimers && j.alone != nil:
-		timer.Timestamp = j.time.CurrentWatermark()
+	case timer.IsForInputs():
+		return j.results.End()
+	case timer.Kind == provisional.RevisionTimer && j.alone != nil:
+		timer.Time = j.time.CurrentWatermark()
 		return j.emitUnmatched(timer, out)
 	case j.alone != nil:
 		if err := j.emitUnmatched(timer, out); err != nil {
 			return err
 		}
 	}
-	if timer.Name == revisionTimers {
+	if timer.Kind == provisional.RevisionTimer {
 		return nil
 	}
-	expired, passed := min(timer.Timestamp, j.time.DataTime()), timer.Timestamp
-	if timer.TimeDomain == slot.DataTime {
+	expired, passed := min(timer.Time, j.time.DataTime()), timer.Time
+	if timer.Domain == slot.DataTime {
 		passed = j.time.CurrentWatermark()
 	}
 	return errors.Join(expire(j, j.left.timeline, j.leftSpan, expired, passed), expire(j, j.right.timeline, j.rightKept, expired, passed))
 }
 
-func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain.Collector[OUT]) error {
-	through := timer.Timestamp
+func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer provisional.Timer, out *chain.Collector[OUT]) error {
+	through := timer.Time
 	if through < chain.EndOfTime {
 		through -= j.leftSpan
 	}
@@ -452,15 +453,12 @@ func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain
 	}
 	for _, place := range places {
 		o, found, err := j.left.get(place)
-		at := plainAt(j.unmatchedAt(o.at))
-		if timer.TimeDomain == slot.EventTime && at.Ms <= j.op.Time.Passed {
-			at.Ms = max(at.Ms, timer.Timestamp) // if the interval has been shortened, the value's own time would be late downstream
-		}
-		if j.stamps.MayChange(at.Ms) {
-			at.Label = j.stamps.Label(unmatchedOrigin(o.at, o.n), false, false)
+		result := provisional.Result{Place: unmatchedOrigin(o.at, o.n), Time: j.unmatchedAt(o.at), Reason: provisional.Due}
+		if timer.Domain == slot.EventTime && result.Time <= j.op.Time.Passed {
+			result.Time = max(result.Time, timer.Time) // if the interval has been shortened, the value's own time would be late downstream
 		}
 		if err == nil && found {
-			err = j.join.emit(j.op, o.v, nil, at, nil, out)
+			err = j.emit(&result, o.v, nil, out)
 		}
 		if err != nil {
 			return err

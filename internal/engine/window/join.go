@@ -6,7 +6,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
-	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -32,12 +31,8 @@ func (f *Pairing[L, R, OUT]) put(op *chain.Operator, left L, right *R, out *chai
 	return err
 }
 
-// `emit` joins one pair, as a unit that can fail separately. `at` holds the time and the label of the results. `window` is nil
-// unless the join has windows.
-func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at chain.OutputTime, window *Window, out *chain.Collector[OUT]) error {
-	before := op.Task.OutputAt
-	defer op.Time.PutOutAt(before)
-	op.Time.PutOutAt(at)
+// emit joins one pair, as a unit that can fail separately. `window` is nil unless the join has windows.
+func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, window *Window, out *chain.Collector[OUT]) error {
 	if !op.HasUnits() {
 		out.Begin()
 		return out.Take(f.put(op, left, right, out))
@@ -54,11 +49,6 @@ func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at chain
 	})
 	out.Err = nil
 	return err
-}
-
-// plainAt returns the time and the label of a result that is final.
-func plainAt(at int64) chain.OutputTime {
-	return chain.OutputTime{Ms: at, Set: true, Label: slot.Plain}
 }
 
 // The first byte of a join's provisional input names its side.
@@ -87,7 +77,7 @@ func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.Keyed
 		return chain.CoHandler[L, R]{
 			First:  func(v L) error { c.Begin(); return c.End(fn.TakeLeft(v, c)) },
 			Second: func(v R) error { c.Begin(); return c.End(fn.TakeRight(v, c)) },
-			Timer:  chain.OnTimer(fn.OnTimer, c),
+			Timer:  provisional.OnTimer(fn.OnTimer, c),
 		}
 	})
 	n := out.Node
@@ -104,7 +94,7 @@ func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.Keyed
 // Joiner is the function of a join's operator.
 type Joiner[K, L, R, OUT any] interface {
 	Open(op *chain.Operator) error
-	OnTimer(timer chain.Timer, key K, out *chain.Collector[OUT]) error
+	OnTimer(timer provisional.Timer, key K, out *chain.Collector[OUT]) error
 	TakeLeft(v L, out *chain.Collector[OUT]) error
 	TakeRight(v R, out *chain.Collector[OUT]) error
 	Definition() *holdfastv1.OperatorDefinition

@@ -45,7 +45,7 @@ func (l *Layout) Parts(typ string, b []byte) (all []Stored, err error) {
 		if l.aligned != nil {
 			p.end = l.aligned.Slice(p.Start).End
 		}
-		if !format.IsReplaced(p) {
+		if !format.IsBoundsOnly(p) {
 			all = append(all, Stored{Window{p.Start, p.end}, p.Acc})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
@@ -23,8 +24,6 @@ import (
 // values up to that time and number are used up.
 const PacksState = "held-values"
 
-const packTimers = "held:"
-
 // A `pack` identifies an entry of PacksState.
 type pack struct {
 	key, state string
@@ -36,26 +35,24 @@ type pack struct {
 func (p *pack) name() string { return fmt.Sprintf("%s:%d", p.state, p.number) }
 
 func (p *pack) timerName() string {
-	return fmt.Sprintf("%s%s:%d:%d", packTimers, p.name(), p.done.at, p.done.n)
+	timer := provisional.Timer{Kind: provisional.PackTimer, Pack: fmt.Sprintf("%s:%d:%d", p.name(), p.done.at, p.done.n)}
+	return timer.Name()
 }
 
 // packOf returns the pack that a timer stands for, and false if the timer has another purpose.
 func packOf(timer workingcopy.Timer) (p pack, found bool, err error) {
-	name, found := strings.CutPrefix(timer.Name(), packTimers)
-	if !found {
-		return p, false, nil
+	parsed, err := provisional.ParseTimer(chain.FiringOf(timer, slot.DataTime).Timer)
+	if err != nil || parsed.Kind != provisional.PackTimer {
+		return p, false, err
 	}
 	var numbers string
 	p.key = strings.Clone(timer.Key())
-	p.state, numbers, _ = strings.Cut(strings.Clone(name), ":")
+	p.state, numbers, _ = strings.Cut(strings.Clone(parsed.Pack), ":")
 	if _, err := fmt.Sscanf(numbers, "%d:%d:%d", &p.number, &p.done.at, &p.done.n); err != nil {
 		return p, false, fmt.Errorf("%w: the timer %q", errWindowState, timer.Name())
 	}
 	return p, true, nil
 }
-
-// isPackTimer reports whether a timer only marks a pack. Such a timer fires at the end of time, and has nothing to do.
-func isPackTimer(timer chain.Timer) bool { return strings.HasPrefix(timer.Name, packTimers) }
 
 // packStore gives access to the packs of a join.
 type packStore struct {

@@ -15,9 +15,8 @@ type Part struct {
 	Start, end int64
 	// `first` and `last` are the timestamps of the first and the last value in a block of a count window.
 	first, last int64
-	// `changed` is set if no early result includes the part's current value. For a session that the watermark has closed, the flag
-	// means that a revision is pending.
-	changed bool
+	// unreported is set if the part has a value for which an early result or a revision is scheduled.
+	unreported bool
 	// `unstored` is set for a slice that has only provisional inputs, and so no accumulator.
 	unstored bool
 	Acc      []byte
@@ -25,13 +24,12 @@ type Part struct {
 
 // PartFormat describes the stored form of a key's open windows. Each part, which is a slice or a session, is written in little endian as:
 //
-//	start * 2 + changed, 8 bytes | end, 8 bytes, not of slices | first and last, 16 bytes, of counted values | accumulator
+//	start * 2 + unreported, 8 bytes | end, 8 bytes, not of slices | first and last, 16 bytes, of counted values | accumulator
 //
 // An accumulator that is not a number is preceded by its length, in 4 bytes. A count in a tumbling window thus takes 16 bytes,
 // which the working copy stores inline with the key.
 //
-// After the current sessions come the sessions whose results a revision will replace. The replaced sessions are stored with their
-// start and end swapped, and with an empty accumulator.
+// After the current sessions come the outdated ones, with their start and end swapped, and with an empty accumulator.
 type PartFormat struct {
 	numbers bool
 	fields  int
@@ -64,14 +62,14 @@ func (f PartFormat) Next(b []byte) (p Part, rest []byte, err error) {
 	for i := range f.fields {
 		fields[i] = int64(binary.LittleEndian.Uint64(b[i*NumberBytes:]))
 	}
-	p = Part{Start: fields[0] >> 1, changed: fields[0]&1 != 0, end: fields[1], first: fields[2], last: fields[3]}
+	p = Part{Start: fields[0] >> 1, unreported: fields[0]&1 != 0, end: fields[1], first: fields[2], last: fields[3]}
 	p.Acc = b[head : head+size : head+size]
 	return p, b[head+size:], nil
 }
 
 func (f PartFormat) append(dst []byte, p Part) []byte {
 	place := p.Start << 1
-	if p.changed {
+	if p.unreported {
 		place |= 1
 	}
 	fields := [4]int64{place, p.end, p.first, p.last}
@@ -84,8 +82,8 @@ func (f PartFormat) append(dst []byte, p Part) []byte {
 	return append(dst, p.Acc...)
 }
 
-// IsReplaced reports whether a part merely records a session that a revision will replace.
-func (f PartFormat) IsReplaced(p Part) bool {
+// IsBoundsOnly reports whether a part merely records the bounds of a former session.
+func (f PartFormat) IsBoundsOnly(p Part) bool {
 	return p.end < p.Start && f.fields == sessionFields
 }
 
@@ -122,7 +120,7 @@ const numberSlice = 2 * NumberBytes
 // startOf returns the start of the first part in b.
 func startOf(b []byte) int64 { return int64(binary.LittleEndian.Uint64(b)) >> 1 }
 
-// `find` returns the offset of a slice's accumulator in b, or a negative number if there is none. It finds only unchanged parts
+// `find` returns the offset of a slice's accumulator in b, or a negative number if there is none. It finds only reported parts
 // with numeric accumulators.
 func (f PartFormat) find(b []byte, start int64) int {
 	at := len(b) - numberSlice // most values belong to the newest slice
@@ -140,13 +138,12 @@ type StoredParts struct {
 	Op     *chain.Operator
 	Index  int
 	Format PartFormat
-	// `replaced` holds the sessions of the key whose results a revision will replace. Load reads these sessions from state, and
-	// Save writes them back.
-	replaced []Window
+	// outdated holds the bounds of the sessions whose last results are out of date. Load reads them, and Save writes them back.
+	outdated []Window
 	// `before` and `after` are the numbers of bytes around the parts that were loaded, which Save leaves unchanged.
 	before, after int
-	// `apart` is nil unless new slices may be held outside the state.
-	apart *heldSlices
+	// heldSlices is nil unless new slices may be held outside the state.
+	heldSlices *heldSlices
 	// The following buffers are reused.
 	parts         []Part
 	held, scratch []byte
@@ -158,7 +155,7 @@ func (o *StoredParts) Load() ([]Part, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.apart.merge(e)
+	o.heldSlices.merge(e)
 	held, _ := e.Value()
 	o.before, o.after = 0, 0
 	return o.decode(held)
@@ -171,7 +168,7 @@ func (o *StoredParts) loadSlices(from, through int64) ([]Part, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.apart.merge(e)
+	o.heldSlices.merge(e)
 	held, _ := e.Value()
 	begin := o.Format.seek(held, from)
 	after := held[begin+o.Format.seek(held[begin:], Later(through, 1)):]
@@ -185,14 +182,14 @@ func (o *StoredParts) loadSlices(from, through int64) ([]Part, error) {
 }
 
 func (o *StoredParts) decode(held []byte) (_ []Part, err error) {
-	o.held, o.parts, o.replaced = append(o.held[:0], held...), o.parts[:0], o.replaced[:0]
+	o.held, o.parts, o.outdated = append(o.held[:0], held...), o.parts[:0], o.outdated[:0]
 	for b := o.held; len(b) > 0; {
 		var p Part
 		if p, b, err = o.Format.Next(b); err != nil {
 			return nil, o.Op.StateError(o.Index, "read", err)
 		}
-		if o.Format.IsReplaced(p) {
-			o.replaced = append(o.replaced, Window{Start: p.end, End: p.Start})
+		if o.Format.IsBoundsOnly(p) {
+			o.outdated = append(o.outdated, Window{Start: p.end, End: p.Start})
 		} else {
 			o.parts = append(o.parts, p)
 		}
@@ -206,7 +203,7 @@ func (o *StoredParts) Save(parts []Part) error {
 	if err != nil {
 		return err
 	}
-	if len(parts)+len(o.replaced)+o.before+o.after == 0 {
+	if len(parts)+len(o.outdated)+o.before+o.after == 0 {
 		e.Delete()
 		return nil
 	}
@@ -214,12 +211,12 @@ func (o *StoredParts) Save(parts []Part) error {
 	for _, p := range parts {
 		o.scratch = o.Format.append(o.scratch, p)
 	}
-	for _, w := range o.replaced {
-		note := Part{Start: w.End, end: w.Start}
+	for _, w := range o.outdated {
+		bounds := Part{Start: w.End, end: w.Start}
 		if o.Format.numbers {
-			note.Acc = make([]byte, NumberBytes)
+			bounds.Acc = make([]byte, NumberBytes)
 		}
-		o.scratch = o.Format.append(o.scratch, note)
+		o.scratch = o.Format.append(o.scratch, bounds)
 	}
 	if err := o.Op.Runtime.CheckPieced(o.before + len(o.scratch) + o.after); err != nil {
 		return o.Op.StateError(o.Index, "write", fmt.Errorf("the open windows of a key: %w", err))

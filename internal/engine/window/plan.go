@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -79,7 +80,7 @@ func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool,
 	out := chain.Operate(w.Keyed, uid, "Window", fn, func(fn *operator[K, T, V, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[T] {
 		c := &chain.Collector[OUT]{Emit: out, Here: here}
 		fn.out = c
-		return chain.Handler[T]{Timer: chain.OnTimer(fn.OnTimer, c), Value: func(v T) error {
+		return chain.Handler[T]{Timer: provisional.OnTimer(fn.OnTimer, c), Value: func(v T) error {
 			c.Begin()
 			return c.End(fn.take(v))
 		}}
@@ -93,16 +94,4 @@ func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool,
 		out.SetParallelism(1)
 	}
 	return out
-}
-
-// Revision marks a result that may take the place of earlier results of the same window.
-type Revision struct {
-	// Replaces lists the sessions, emitted earlier, that have become part of a revised session.
-	Replaces []Window
-}
-
-// RevisionOf returns the revision that is being emitted to a collector, or nil for a first result.
-func RevisionOf[OUT any](out *chain.Collector[OUT]) *Revision {
-	r, _ := out.Here.Task.Revision.(*Revision)
-	return r
 }

@@ -2,11 +2,11 @@ package window
 
 import (
 	"fmt"
+
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/state"
-	"github.com/holdfast-io/holdfast/internal/stamp"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -45,7 +45,8 @@ func (j *tableJoin[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefiniti
 // Open declares the states.
 func (j *tableJoin[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) {
 	j.op, j.time = op, op.Timers()
-	j.op.BuiltIn, j.op.WaitsForTable = true, true
+	provisional.UseDataTime(op)
+	op.WaitsForTable = true
 	j.unique = op.Runtime != nil && op.Node.TableIsFromFiles()
 	if j.waiting, err = timelineOf[L](op, LeftState); err != nil {
 		return err
@@ -71,25 +72,16 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 	return j.join.put(j.op, v, row, out) // the record has only this pair, so it fails as a record
 }
 
-// Flags in the second byte of a provisional value that waits.
-const revisionFlag, requestedFlag = 1, 2
-
 // `wait` stores a value with its label.
 func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L) error {
-	at, label := j.time.Timestamp(), j.op.Task.Label()
+	at, mark := j.time.Timestamp(), provisional.MarkOf(j.op)
 	a, err := j.inputs.Admit(at)
 	if err != nil || a.Outdated {
 		return err
 	}
 	if a.Provisional {
-		data := []byte{leftSide, 0}
-		if label.Revision {
-			data[1] |= revisionFlag
-		}
-		if label.Stamp.Requested {
-			data[1] |= requestedFlag
-		}
-		if data, err = j.waiting.values.Encode(data, v); err != nil {
+		data, err := j.waiting.values.Encode([]byte{leftSide, byte(mark)}, v)
+		if err != nil {
 			return err
 		}
 		if kept, err := j.inputs.Keep(&a, data); kept || err != nil {
@@ -97,7 +89,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L) error {
 		}
 	}
 	var flag uint64
-	if label.IsRevision() {
+	if mark.IsRevision() {
 		flag = flagged
 	}
 	_, err = j.waiting.append(at, flag, v)
@@ -106,7 +98,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L) error {
 
 func (j *tableJoin[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT]) error {
 	if j.inputs.Exist() {
-		if outdated, err := j.noteOrigin(); outdated || err != nil {
+		if outdated, err := j.replaceOrigin(); outdated || err != nil {
 			return err
 		}
 	}
@@ -146,9 +138,9 @@ func (j *tableJoin[K, L, ROW, R, OUT]) rowForValue() (*R, error) {
 	return row, err
 }
 
-// noteOrigin records the origin of the current row in place of the previous row's origin, so that a withdrawal of that origin
+// replaceOrigin records the origin of the current row in place of the previous row's origin, so that a withdrawal of that origin
 // deletes the row. The result `outdated` is true if a newer version of the row has already arrived.
-func (j *tableJoin[K, L, ROW, R, OUT]) noteOrigin() (outdated bool, err error) {
+func (j *tableJoin[K, L, ROW, R, OUT]) replaceOrigin() (outdated bool, err error) {
 	s := j.op.Task.Label().GetStamp()
 	former, err := j.inputs.Between(chain.EndOfTime, chain.EndOfTime)
 	if err != nil {
@@ -190,11 +182,11 @@ func (j *tableJoin[K, L, ROW, R, OUT]) newestRow() (*R, error) {
 }
 
 // OnTimer deletes a withdrawn row, or joins the values that have waited once the table is read.
-func (j *tableJoin[K, L, ROW, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.Collector[OUT]) error {
-	if !provisional.IsInputTimer(timer) {
+func (j *tableJoin[K, L, ROW, R, OUT]) OnTimer(timer provisional.Timer, _ K, out *chain.Collector[OUT]) error {
+	if !timer.IsForInputs() {
 		return j.releaseAll(out)
 	}
-	withdrawn, _, err := j.inputs.OnTimer(timer)
+	withdrawn, _, err := j.inputs.OnTimer(&timer)
 	if err != nil || len(withdrawn) == 0 || withdrawn[0].Data[0] != rightSide {
 		return err
 	}
@@ -210,14 +202,14 @@ func (j *tableJoin[K, L, ROW, R, OUT]) releaseAll(out *chain.Collector[OUT]) err
 		return err
 	}
 	for _, w := range waiting {
-		at := plainAt(w.at)
+		var mark provisional.Mark
 		if w.n&flagged != 0 {
-			at.Label = slot.Revised
+			mark = provisional.RevisionMark
 		}
 		if err := j.waiting.remove(w.at, w.n); err != nil {
 			return err
 		}
-		if err := j.release(w.v, at, out); err != nil {
+		if err := j.release(w.v, mark.Envelope(w.at), out); err != nil {
 			return err
 		}
 	}
@@ -237,9 +229,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) releaseProvisional(out *chain.Collector[O
 		if err != nil {
 			return err
 		}
-		at, flags := plainAt(in.Time), in.Data[1]
-		at.Label = &slot.Label{Revision: flags&revisionFlag != 0, Stamp: &stamp.Stamp{Origin: in.Origin, Version: in.Version, Requested: flags&requestedFlag != 0}}
-		if err := j.release(v, at, out); err != nil {
+		if err := j.release(v, in.Envelope(provisional.Mark(in.Data[1])), out); err != nil {
 			return err
 		}
 	}
@@ -247,10 +237,10 @@ func (j *tableJoin[K, L, ROW, R, OUT]) releaseProvisional(out *chain.Collector[O
 }
 
 // `release` joins a value that has waited.
-func (j *tableJoin[K, L, ROW, R, OUT]) release(v L, at chain.OutputTime, out *chain.Collector[OUT]) error {
+func (j *tableJoin[K, L, ROW, R, OUT]) release(v L, envelope chain.Envelope, out *chain.Collector[OUT]) error {
 	row, err := j.rowForValue()
 	if err != nil || row == nil && !j.join.LeftOuter {
 		return err
 	}
-	return j.join.emit(j.op, v, row, at, nil, out)
+	return j.op.Task.Send(envelope, func() error { return j.join.emit(j.op, v, row, nil, out) })
 }

@@ -106,17 +106,16 @@ func (w *windowJoin[K, L, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
 }
 
 // joinAll emits the pairs of a window.
-func (w *windowJoin[K, L, R, OUT]) joinAll(_ K, window Window, v bothSides[L, R], _ *chain.Collector[OUT]) error {
+func (w *windowJoin[K, L, R, OUT]) joinAll(_ K, pane Pane, v bothSides[L, R], _ *chain.Collector[OUT]) error {
 	op, out := w.windows.op, w.windows.out
-	at := op.Task.OutputAt
 	for _, left := range v.left {
 		for i := range v.right {
-			if err := w.join.emit(op, left, &v.right[i], at, &window, out); err != nil {
+			if err := w.join.emit(op, left, &v.right[i], &pane.Window, out); err != nil {
 				return err
 			}
 		}
 		if len(v.right) == 0 && w.join.LeftOuter {
-			if err := w.join.emit(op, left, nil, at, &window, out); err != nil {
+			if err := w.join.emit(op, left, nil, &pane.Window, out); err != nil {
 				return err
 			}
 		}
@@ -144,7 +143,7 @@ func (w *windowJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) err
 }
 
 // OnTimer handles a timer of the current key.
-func (w *windowJoin[K, L, R, OUT]) OnTimer(timer chain.Timer, key K, out *chain.Collector[OUT]) error {
+func (w *windowJoin[K, L, R, OUT]) OnTimer(timer provisional.Timer, key K, out *chain.Collector[OUT]) error {
 	w.windows.out = out
 	return w.windows.OnTimer(timer, key, out)
 }

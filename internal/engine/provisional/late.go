@@ -1,8 +1,9 @@
-package chain
+package provisional
 
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -10,10 +11,10 @@ import (
 
 // CountLate counts the current record as late, and reports the first late record to the user. `to` names the side output that gets
 // the record, or is empty if the record is dropped.
-func (op *Operator) CountLate(to string) {
-	count, fate := countLate, "It is left out"
+func CountLate(op *chain.Operator, to string) {
+	count, fate := chain.CountLate, "It is left out"
 	if to != "" {
-		count, fate = countLateEmitted, "It goes to the side output "+to
+		count, fate = chain.CountLateEmitted, "It goes to the side output "+to
 	}
 	op.Count(count)
 	op.Runtime.CountLate()
@@ -29,38 +30,26 @@ func (op *Operator) CountLate(to string) {
 	if label := t.Label(); label.IsRevision() {
 		why, remedy = "is the revision of an earlier result that cannot be withdrawn any more, and would be counted twice", revisionRemedy(op, label)
 	}
-	op.Runtime.Notice(op.UID, "late", fmt.Sprintf("%s with the key %s %s. %s, and later ones are only counted. %s", t.origin(), slot.ShownValue(op.ShownKey(op.Key)), why, fate, remedy))
+	op.Runtime.Notice(op.UID, "late", fmt.Sprintf("%s%s %s. %s, and later ones are only counted. %s", t.Origin(), keyPhrase(op, "with"), why, fate, remedy))
 }
 
-func revisionRemedy(op *Operator, label *slot.Label) string {
-	switch {
-	case !op.Runtime.Withdraws():
-		return "Results are withdrawn once the client and all nodes have release 0.3.0"
-	case label.Stamp != nil:
+func revisionRemedy(op *chain.Operator, label *slot.Label) string {
+	if label.Stamp != nil {
 		return "The earlier result was treated as final, because its source was silent for longer than pipeline.max-idle-lag or the state was near a limit"
 	}
-	return "If it has passed a keyed function, an asynchronous call or a topic, put final() before that"
+	return editionOf(op).revisionRemedy
 }
 
 // Late is like CountLate, and also samples the record. v is the record's value, which would have gone into the named state.
-func Late[T any](op *Operator, to, state string, v T) {
-	op.CountLate(to)
+func Late[T any](op *chain.Operator, to, state string, v T) {
+	CountLate(op, to)
 	op.Runtime.Probe().Samples.Dropped(holdfastv1.SampleKind_SAMPLE_KIND_LATE, op.UID, func() probe.Record {
 		t := op.Task
 		r := probe.Record{Key: op.ShownKey(op.Key), Value: op.InLetter(state, v), Timestamp: t.Timestamp()}
-		r.Detail = fmt.Sprintf("%s: the watermark was %s", t.origin(), slot.ShownTime(op.Time.Watermark))
+		r.Detail = fmt.Sprintf("%s: the watermark was %s", t.Origin(), slot.ShownTime(op.Time.Watermark))
 		if t.Scheduler != nil && len(op.Runtime.Inputs()) == 0 && t.Firing == nil {
 			r.Value = t.Run.Value(t.Record) // the source's record says more than the window's number or reference
 		}
 		return r
 	})
-}
-
-// NoticeBehindWatermark notifies the user the first time that a join accepts a value whose timestamp the watermark has passed. It
-// applies to jobs without withdrawals.
-func (op *Operator) NoticeBehindWatermark(effect string) {
-	if !op.Runtime.Withdraws() && !op.Runtime.Noticed(op.UID, "behind-watermark") {
-		op.Runtime.Notice(op.UID, "behind-watermark", fmt.Sprintf("%s came after the clock had moved the watermark past it. It is joined, but %s. Strict time (pipeline.strict-time) waits for such records",
-			op.Task.origin(), effect))
-	}
 }

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // Wait says how long an operator holds provisional values.
@@ -22,8 +21,6 @@ type Wait struct {
 	// results pass through immediately.
 	ForSink bool
 }
-
-const defaultMaxIdleLag = 5 * time.Minute
 
 // Final adds an operator that emits each value once, when the value can no longer be withdrawn (rule U5). `codec` returns the codec
 // with which the operator stores provisional values.
@@ -37,7 +34,7 @@ func Final[T any](s *chain.Stream[T], uid string, wait Wait, codec func(*chain.O
 		h.emit, h.here = emit, here
 		return chain.Handler[T]{Value: h.take, Timer: h.onTimer}
 	})
-	out.Node.BuiltIn = &chain.BuiltIn{Finalizes: true}
+	out.Node.BuiltIn = &chain.BuiltIn{Hold: &holdfastv1.Hold{LongestWaitMs: uint64(wait.Longest.Milliseconds()), Implicit: wait.ForSink}}
 	out.Node.Ends = true
 	out.Out().Serializer = s.Out().Serializer
 	return out
@@ -50,10 +47,6 @@ const (
 	// `revises` is set if an earlier version of the value was emitted.
 	revises = 2
 )
-
-// waitTimers is the name prefix of the timers that end a maximum wait. The rest of the name is the timestamp of the values that are
-// waiting.
-const waitTimers = "wait:"
 
 // `holding` implements the operator that Final adds.
 type holding[T any] struct {
@@ -71,9 +64,10 @@ type holding[T any] struct {
 
 // Open declares the state.
 func (h *holding[T]) Open(op *chain.Operator) (err error) {
-	h.op, h.time, op.BuiltIn = op, op.Timers(), true
+	h.op, h.time = op, op.Timers()
+	UseDataTime(op)
 	if h.wait.ForSink {
-		h.wait.Longest = cmp.Or(h.graph.MaxIdleLag, defaultMaxIdleLag)
+		h.wait.Longest = cmp.Or(h.graph.MaxIdleLag, resultflow.DefaultMaxIdleLag)
 	}
 	if h.codec, err = h.newCodec(op); err != nil {
 		return err
@@ -127,23 +121,24 @@ func (h *holding[T]) hold(a *Admission, flags byte, v T) (bool, error) {
 	}
 	longest, now := h.wait.Longest.Milliseconds(), h.time.CurrentProcessingTime()
 	now -= now % (longest/100 + 1) // round down, so that values share timers
-	return true, h.time.Named(waitTimers + strconv.FormatInt(a.input.Time, 10)).RegisterProcessingTimeTimer(now + longest)
+	return true, Timer{Kind: waitTimer, Domain: slot.ProcessingTime, Time: now + longest}.About(a.input.Time).Set(h.op)
 }
 
 func (h *holding[T]) passOn(v T, at int64, flags byte) error {
-	t := h.op.Task
-	before := t.OutputAt
-	defer func() { t.OutputAt = before }()
-	t.OutputAt = chain.OutputTime{Ms: at, Set: true, Label: slot.Plain}
+	var mark Mark
 	if flags&revises != 0 {
-		t.OutputAt.Label = slot.Revised
+		mark = RevisionMark
 	}
-	return h.emit(v)
+	return h.op.Task.Send(mark.Envelope(at), func() error { return h.emit(v) })
 }
 
 func (h *holding[T]) onTimer(f chain.Firing) error {
 	h.here.Enter()
-	withdrawn, final, err := h.inputs.OnTimer(f.Timer)
+	timer, err := ParseTimer(f.Timer)
+	if err != nil {
+		return err
+	}
+	withdrawn, final, err := h.inputs.OnTimer(&timer)
 	if err != nil {
 		return err
 	}
@@ -155,19 +150,15 @@ func (h *holding[T]) onTimer(f chain.Firing) error {
 	if err := h.release(final); err != nil {
 		return err
 	}
-	if name, waited := strings.CutPrefix(f.Timer.Name, waitTimers); waited {
-		return h.endWait(name)
+	if timer.Kind == waitTimer {
+		return h.endWait(timer.Subject)
 	}
 	return nil
 }
 
 // endWait emits the held values of one timestamp, even though they are still provisional. The state records that those values were
 // emitted.
-func (h *holding[T]) endWait(name string) error {
-	at, err := strconv.ParseInt(name, 10, 64)
-	if err != nil {
-		return errDamaged
-	}
+func (h *holding[T]) endWait(at int64) error {
 	held, err := h.inputs.Between(at, at)
 	if err != nil {
 		return err

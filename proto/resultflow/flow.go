@@ -1,0 +1,211 @@
+// Package resultflow works out from a job's graph where results can be provisional, who takes their withdrawals, and who waits for
+// the data (docs/internals/timing.md). The engine describes a program's graph to it, and the nodes a job's specification.
+package resultflow
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Role says what an operator does with provisional values.
+type Role uint8
+
+// The roles of operators.
+const (
+	// Opaque operators cannot take a value back, and emit nothing provisional: sources, functions with state, and most sinks.
+	Opaque Role = iota
+	// Stateless functions pass on stamps and withdrawals.
+	Stateless
+	// Defined operators are windows, joins and built-in operators. Their definition says what they do.
+	Defined
+	// Holding operators keep provisional values until they are final.
+	Holding
+	// Upserting sinks write rows by their keys.
+	Upserting
+	// DeadLetters is the role of a sink that gets the failed records of its input, and none of its results.
+	DeadLetters
+)
+
+// Forever is the length of a wait without a limit.
+const Forever int64 = math.MaxInt64
+
+// MaxLag caps the lag of an operator, in ms, so that sums of lags do not overflow.
+const MaxLag = 1 << 60
+
+// Operator is an operator of a job. The caller sets the first group of fields, [Operator.Plan] the second, and [Route] the third.
+type Operator struct {
+	Role       Role
+	Definition *holdfastv1.OperatorDefinition
+	// Hold is nil unless the role is Holding. Clients up to release 0.3.0 do not describe their holds.
+	Hold   *holdfastv1.Hold
+	Inputs []Input
+	// Follows is the sink whose topic this source reads, or nil.
+	Follows *Operator
+
+	// Lag is how far the operator's data time trails that of its subtask, because results upstream may still change. OwnLag is how
+	// long the operator may still change a result after its own data time has passed that result. Both are in ms.
+	Lag, OwnLag int64
+	// LongestWait is how long a Holding operator keeps a value at most, in ms.
+	LongestWait int64
+	// TimeWait is how long the watermark of a function waits for the data at most, in ms. It is 0 unless a hold is upstream.
+	TimeWait int64
+
+	// Stamps is set if a consumer needs the stamps of the operator's results.
+	Stamps bool
+	// EndsInUpserts is set if every path from the operator leads to an upsert sink, through operators that take withdrawals.
+	EndsInUpserts bool
+	// Revocable is for how many ms after a result was emitted all consumers can still take it back.
+	Revocable int64
+}
+
+// Input is an edge that leads to an operator.
+type Input struct {
+	From *Operator
+	// Side is set for a side output, and Table for the table of a join.
+	Side, Table bool
+	// Provisional is set by [Operator.Plan] if the edge can carry provisional values. Stamped is set by [Route] if it has to carry
+	// their stamps.
+	Provisional, Stamped bool
+}
+
+// Settings are the settings of a job on which the flow depends.
+type Settings struct {
+	// Withdraws is false for a job with the rules of release 0.2.0.
+	Withdraws bool
+	// TimeWaits is false for a job of a client up to release 0.3.0, whose holds delay only values.
+	TimeWaits  bool
+	StrictTime bool
+	// MaxIdleLag is 0 for the default.
+	MaxIdleLag time.Duration
+}
+
+// DefaultMaxIdleLag is the default of pipeline.max-idle-lag.
+const DefaultMaxIdleLag = 5 * time.Minute
+
+// Plan works out what reaches the operator. Its inputs must have been planned.
+func (o *Operator) Plan(s Settings) {
+	for i := range o.Inputs {
+		in := &o.Inputs[i]
+		in.Provisional = s.Withdraws && in.From.EmitsProvisional(in.Side)
+		if s.Withdraws && (!in.Table || !o.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN)) { // such a table holds back no time
+			o.Lag = max(o.Lag, min(in.From.Lag+in.From.OwnLag, MaxLag))
+			o.TimeWait = max(o.TimeWait, in.From.TimeWait)
+		}
+	}
+	if o.Follows != nil {
+		o.Lag, o.TimeWait = o.Follows.Lag, o.Follows.TimeWait
+	}
+	o.planOwnLag(s)
+	if o.Role == Holding {
+		o.planWait(s)
+	}
+}
+
+func (o *Operator) planOwnLag(s Settings) {
+	o.OwnLag = int64(min(o.Definition.GetAllowedLatenessMs(), MaxLag))
+	if o.Definition.GetWindows().GetGapMs() > 0 && o.HasEventWindows() && (!s.StrictTime || o.HasProvisionalInput()) {
+		o.OwnLag++ // a value right after a session's last millisecond still joins the session
+	}
+}
+
+func (o *Operator) planWait(s Settings) {
+	o.LongestWait = cmp.Or(int64(min(o.Hold.GetLongestWaitMs(), MaxLag)), Forever)
+	if o.Hold.GetImplicit() {
+		o.LongestWait = cmp.Or(s.MaxIdleLag, DefaultMaxIdleLag).Milliseconds()
+	}
+	if s.TimeWaits && o.Hold != nil && (!o.Hold.GetImplicit() || !s.StrictTime) {
+		o.TimeWait = max(o.TimeWait, o.LongestWait)
+	}
+}
+
+// Route works out what the consumers of each operator need. The operators must be planned, and each must come after its inputs.
+func Route(operators []*Operator) {
+	consumed := map[*Operator]bool{}
+	for _, o := range slices.Backward(operators) {
+		if o.Role == DeadLetters {
+			continue
+		}
+		o.EndsInUpserts = o.Role == Upserting || o.EndsInUpserts && o.withdrawsOwnOutput()
+		for i := range o.Inputs {
+			in := &o.Inputs[i]
+			from := in.From
+			if !consumed[from] {
+				consumed[from] = true
+				from.EndsInUpserts, from.Revocable = true, Forever
+			}
+			// Count windows and processing-time windows use stamps to tell a new result from a revision that has passed a keyed function.
+			in.Stamped = in.Provisional && (o.TakesWithdrawals() || o.Role == Defined || o.PassesOn(in) && o.Stamps)
+			from.Stamps = from.Stamps || in.Stamped
+			from.EndsInUpserts = from.EndsInUpserts && o.EndsInUpserts
+			from.Revocable = min(from.Revocable, o.inputRevocable())
+		}
+	}
+}
+
+// withdrawsOwnOutput reports whether a withdrawn input makes the operator withdraw what it has emitted for that input.
+func (o *Operator) withdrawsOwnOutput() bool {
+	return o.Role == Stateless || o.Definition.GetWithdraws() && o.TakesWithdrawals()
+}
+
+// inputRevocable returns for how many ms an input of the operator can be withdrawn without leaving a copy downstream.
+func (o *Operator) inputRevocable() int64 {
+	switch {
+	case o.Role == Upserting, o.HasEventWindows():
+		return Forever
+	case o.Role == Holding:
+		return o.LongestWait
+	case o.withdrawsOwnOutput():
+		return o.Revocable
+	}
+	return 0
+}
+
+func (o *Operator) is(kind holdfastv1.OperatorKind) bool { return o.Definition.GetKind() == kind }
+
+// HasEventWindows reports whether the operator is an event-time window or window join.
+func (o *Operator) HasEventWindows() bool {
+	w := o.Definition.GetWindows()
+	return w != nil && w.GetCount() == 0 && !w.GetProcessingTime()
+}
+
+// PassesOn reports whether the stamps and withdrawals of an input are passed on to the operator's output.
+func (o *Operator) PassesOn(in *Input) bool {
+	return o.Role == Stateless || o.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN) && !in.Table
+}
+
+// TakesWithdrawals reports whether the operator can undo the effect of a value.
+func (o *Operator) TakesWithdrawals() bool {
+	return o.Role == Holding || o.Role == Upserting || o.HasEventWindows() || o.Role == Defined && o.Definition.GetWindows() == nil
+}
+
+// HasProvisionalInput reports whether provisional values can reach the operator.
+func (o *Operator) HasProvisionalInput() bool {
+	return slices.ContainsFunc(o.Inputs, func(in Input) bool { return in.Provisional })
+}
+
+// SeesEachVersion reports whether the operator takes each version of a provisional result for a new value.
+func (o *Operator) SeesEachVersion() bool {
+	return o.HasProvisionalInput() && o.Role != Stateless && !o.TakesWithdrawals()
+}
+
+// EmitsProvisional reports whether the main output, or the side outputs, can have provisional values.
+func (o *Operator) EmitsProvisional(side bool) bool {
+	switch {
+	case side && o.Role == Defined: // late records
+		return false
+	case o.HasEventWindows(), o.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF), o.is(holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN):
+		return true
+	case o.is(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN):
+		return o.Definition.GetLeftOuter() || o.Definition.GetRightOuter() || o.HasProvisionalInput()
+	}
+	return slices.ContainsFunc(o.Inputs, func(in Input) bool { return in.Provisional && o.PassesOn(&in) })
+}
+
+// UsesEventTime reports whether records can be late for an operator with the given definition, which may be nil.
+func UsesEventTime(d *holdfastv1.OperatorDefinition) bool {
+	return d != nil && d.Kind != holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN && !d.Windows.GetProcessingTime() && d.Windows.GetCount() == 0
+}
