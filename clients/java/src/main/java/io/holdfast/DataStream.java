@@ -173,6 +173,9 @@ public class DataStream<T> {
      * it. This happens, for example, when the clock closes a window during a pause in the input. The operator holds such a value
      * for as long as necessary, and drops any value that is withdrawn. At the end of the input, the operator emits all remaining
      * values.
+     *
+     * <p>After this operator, event-time timers wait for the data too, so a pause of the input fires none. For that purpose, the
+     * operator may follow a source directly.
      */
     public SingleOutputStreamOperator<T> finalResults() {
         return finalResults(Duration.ZERO);
@@ -189,6 +192,15 @@ public class DataStream<T> {
         Node step = env.graph.add(new Node(List.of(new Node.Argument(routed(Node.Routing.FORWARD), type, null))));
         step.step.setFinal(io.holdfast.simple.v1.Final.newBuilder().setLongestWaitMs(longestWait.toMillis()));
         return env.behind(step, type);
+    }
+
+    /**
+     * Gives each version of a provisional result at once to the keyed functions, asynchronous calls and count windows that read the
+     * returned stream, also through keyBy and stateless functions. By default they get each result once, when it is final.
+     */
+    public DataStream<T> withRevisions() {
+        List<Node.Edge> marked = edges.stream().map(edge -> new Node.Edge(edge.from(), edge.tag(), edge.routing(), true)).toList();
+        return new DataStream<>(env, marked, type);
     }
 
     /** Declares an operator whose function another program supplies. On a keyed stream, the operator may use the given states. */
@@ -303,7 +315,7 @@ public class DataStream<T> {
     }
 
     List<Node.Edge> routed(Node.Routing routing) {
-        return edges.stream().map(edge -> new Node.Edge(edge.from(), edge.tag(), routing)).toList();
+        return edges.stream().map(edge -> new Node.Edge(edge.from(), edge.tag(), routing, edge.revisions())).toList();
     }
 
     private List<Node.Edge> unkeyed() {

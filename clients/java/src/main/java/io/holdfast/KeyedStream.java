@@ -32,6 +32,17 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         declaredKeyType = keyType;
     }
 
+    private KeyedStream(KeyedStream<T, K> of, List<Node.Edge> edges) {
+        super(of.env, edges, of.type);
+        keyType = of.keyType;
+        declaredKeyType = of.declaredKeyType;
+    }
+
+    @Override
+    public KeyedStream<T, K> withRevisions() {
+        return new KeyedStream<>(this, super.withRevisions().edges);
+    }
+
     static <K> TypeInformation<K> asKey(TypeInformation<K> type, StreamExecutionEnvironment env) {
         return env.modes().flink() ? type.asExactKey() : type.asKey();
     }

@@ -27,7 +27,7 @@ import java.util.*;
 
 /** Collects the streams and settings of a job, and runs it. One thread builds a job; any thread may call {@link #stop}. */
 public final class StreamExecutionEnvironment {
-    final Plan.Builder plan = Plan.newBuilder().setWithdrawals(true);
+    final Plan.Builder plan = Plan.newBuilder().setWithdrawals(true).setHolds(true);
     private final ExecutionConfig config =
             new ExecutionConfig(on -> set("pipeline.object-reuse", on.toString()), () -> currentModes().objectReuse());
     Graph graph = new Graph(this::currentModes, config);

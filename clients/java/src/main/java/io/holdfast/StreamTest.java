@@ -186,7 +186,7 @@ public final class StreamTest implements AutoCloseable {
 
     private LocalRunner runner() throws Exception {
         if (runner == null) {
-            runner = new LocalRunner(env.finished());
+            runner = new LocalRunner(env.finished(), env.plan.getSettingsMap());
         }
         return runner;
     }

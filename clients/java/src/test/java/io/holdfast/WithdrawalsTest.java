@@ -1,7 +1,12 @@
 package io.holdfast;
 
+import static java.util.Collections.nCopies;
+import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import io.holdfast.functions.Collector;
+import io.holdfast.functions.Configuration;
+import io.holdfast.functions.KeyedProcessFunction;
 import io.holdfast.time.EventTimeSessionWindows;
 import io.holdfast.time.TumblingEventTimeWindows;
 import io.holdfast.time.WindowAssigner;
@@ -110,5 +115,101 @@ class WithdrawalsTest {
         words.send("a", 200);
         test.watermark(Long.MAX_VALUE);
         assertEquals(List.of("a1", "a2"), once);
+    }
+
+    /** Returns the outputs of a keyed function, an asynchronous call and a count window that pass their values on. */
+    private List<List<String>> consumersOf(DataStream<String> counts) {
+        DataStream<String> same = counts.map(text -> text).rebalance().map(text -> text);
+        DataStream<String> called = AsyncDataStream.orderedWait(same, (text, result) -> result.complete(List.of(text)), 1, MINUTES);
+        return List.of(test.output(byLetter(same).map(text -> text)), test.output(called),
+                test.output(byLetter(same).countWindow(1).reduce(String::concat)));
+    }
+
+    @Test
+    void whatCannotTakeAResultBackGetsItOnceUnlessItAsksForRevisions() throws Exception {
+        DataStream<String> counts = counts(Duration.ZERO);
+        List<List<String>> each = consumersOf(counts.withRevisions());
+        List<List<String>> once = consumersOf(counts);
+        List<String> keyedFirst = test.output(byLetter(counts).withRevisions().reduce(String::concat));
+        words.send("a", 100);
+        test.idleUntil(5000);
+        words.send("a", 200);
+        test.watermark(999);
+        assertEquals(nCopies(3, List.of("a2")), once);
+        assertEquals(nCopies(3, List.of("a1", "a2")), each);
+        assertEquals(List.of("a1", "a1a2"), keyedFirst);
+    }
+
+    @Test
+    void resultsWithinTheLatenessPassAnImplicitHold() throws Exception {
+        List<List<String>> outputs = consumersOf(counts(Duration.ofSeconds(5)));
+        words.send("a", 100);
+        test.watermark(999);
+        words.send("a", 200);
+        assertEquals(nCopies(3, List.of("a1", "a2")), outputs);
+    }
+
+    @Test
+    void theEndOfAnImplicitWaitReleasesTheResultsOfAKeyInTheOrderOfTime() throws Exception {
+        test.env().configure(new Configuration().setString("pipeline.max-idle-lag", "10 s"));
+        List<String> output = test.output(byLetter(counts(Duration.ZERO)).map(text -> text));
+        words.send("a", 1100);
+        words.send("a", 1200);
+        test.idleUntil(5000);
+        test.advance(Duration.ofSeconds(9));
+        words.send("a", 100);
+        assertEquals(List.of(), output);
+        test.advance(SECOND);
+        assertEquals(List.of("a1", "a2"), output);
+    }
+
+    /** Emits the key a second after each value. */
+    private static final class Alarm extends KeyedProcessFunction<String, String, String> {
+        @Override
+        public void processElement(String word, Context context, Collector<String> out) {
+            context.timerService().registerEventTimeTimer(context.timestamp() + 1000);
+        }
+
+        @Override
+        public void onTimer(long time, OnTimerContext context, Collector<String> out) {
+            out.collect(context.getCurrentKey());
+        }
+    }
+
+    @Test
+    void timersAfterFinalWaitForTheDataOrForTheLongestWait() throws Exception {
+        List<String> unlimited = test.output(byLetter(words.stream().finalResults()).process(new Alarm()));
+        List<String> limited = test.output(byLetter(words.stream().finalResults(Duration.ofMinutes(1))).process(new Alarm()));
+        words.send("a", 100);
+        words.send("b", 200);
+        test.idleUntil(5000);
+        test.watermark(1100);
+        test.advance(Duration.ofMinutes(1));
+        assertEquals(List.of("a"), limited);
+        test.advance(SECOND);
+        assertEquals(List.of("a", "b"), limited);
+        assertEquals(List.of("a"), unlimited);
+    }
+
+    private List<String> sessionsWithStragglers() throws Exception {
+        List<String> sessions = test.output(lists(words.stream(), EventTimeSessionWindows.withGap(Duration.ofMillis(100))));
+        words.send("a", 0);
+        words.send("b", 90);
+        test.watermark(160);
+        words.send("a", 80);
+        words.send("b", 50);
+        test.watermark(Long.MAX_VALUE);
+        return sessions;
+    }
+
+    @Test
+    void aRecordThatMayBelongToAnExpiredSessionIsLate() throws Exception {
+        assertEquals(List.of("[0, 100) a", "[90, 190) b"), sessionsWithStragglers());
+    }
+
+    @Test
+    void sessionsMayOverlapInStrictTime() throws Exception {
+        test.env().enableStrictTime();
+        assertEquals(List.of("[0, 100) a", "[80, 180) a", "[50, 190) b b"), sessionsWithStragglers());
     }
 }

@@ -181,7 +181,7 @@ public final class Graph {
                 int output = from.function != null ? from.head.outputs++ : edge.tag() == null ? 0 : 1;
                 from.links.add(0, new Node.Link(edge.tag(), null, output, routing, argument, node.passesValuesOn()));
                 node.step.addInputs(Input.newBuilder().setStep(from.head.index).setOutput(output).setArgument(i)
-                        .addAllFunctions(kindsUpTo(from))
+                        .addAllFunctions(kindsUpTo(from)).setRevisions(edge.wantsRevisions())
                         .setPartitioning(routing.partitioning()).setKeyType(routing.keyType() == null ? "" : routing.keyType().name()));
             }
         }

@@ -14,6 +14,8 @@ record LocalLabel(Stamp stamp, boolean revision) {
     static final class Stamp {
         /** The results that this result replaces. */
         final List<Stamp> replaces;
+        /** Set if the result is within the allowed lateness, so that implicit holds pass it on immediately. */
+        boolean requested;
         boolean withdrawn;
 
         Stamp(List<Stamp> replaces) {

@@ -1,7 +1,6 @@
 package io.holdfast.runtime;
 
 import com.google.protobuf.ByteString;
-import io.holdfast.simple.v1.Input;
 import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.simple.v1.Records;
 import io.holdfast.simple.v1.Step;
@@ -37,8 +36,11 @@ public final class LocalRunner {
         default void settle() throws Exception {}
 
         /** Fires whatever is due by the step's watermark and the clock. */
-        void fire() throws Exception;
+        default void fire() throws Exception {}
     }
+
+    /** How much longer than the holds before it a function's watermark waits, in ms, so that held records come before the timers. */
+    private static final long TIME_WAIT_MARGIN = 1000;
 
     /** The exceptions of the records that were skipped or became dead letters. */
     public final List<Exception> failures = new ArrayList<>();
@@ -59,10 +61,13 @@ public final class LocalRunner {
     boolean hasEffects;
     private final Map<Integer, LocalStep> running = new TreeMap<>();
     private final List<LocalFunction> functions = new ArrayList<>();
+    private final List<LocalEdge> edges = new ArrayList<>();
+    /** The watermark of the sources, by the time of the clock. */
+    private final TreeMap<Long, Long> sourceWatermarks = new TreeMap<>(Map.of(Long.MIN_VALUE, Long.MIN_VALUE));
     private long clock;
     private Row emitted;
 
-    public LocalRunner(Graph graph) throws Exception {
+    public LocalRunner(Graph graph, Map<String, String> settings) throws Exception {
         this.graph = graph;
         steps = graph.compile();
         if (!graph.committedSinks().isEmpty()) {
@@ -71,7 +76,7 @@ public final class LocalRunner {
         strict = graph.modes.strictTime();
         watermarks = steps.stream().mapToLong(any -> Long.MIN_VALUE).toArray();
         dataTimes = watermarks.clone();
-        lags = new LocalLags(steps, strict);
+        lags = new LocalLags(steps, strict, settings);
         for (int i = 0; i < steps.size(); i++) {
             switch (steps.get(i).getKindCase()) {
                 case FUNCTION -> {
@@ -80,7 +85,7 @@ public final class LocalRunner {
                 }
                 case WINDOW -> running.put(i, new LocalWindows(this, i));
                 case JOIN -> running.put(i, joinOf(i));
-                case FINAL -> running.put(i, new LocalFinal(this, i));
+                case FINAL -> running.put(i, forwarder(i));
                 case ELSEWHERE -> throw new UnsupportedOperationException("an operator that runs in another program needs a cluster");
                 case BUILT_IN -> throw new UnsupportedOperationException(
                         "the operator " + steps.get(i).getBuiltIn().getName() + " is built into the nodes, and needs a cluster");
@@ -89,6 +94,7 @@ public final class LocalRunner {
                 default -> { } // other sources, and sinks of the nodes
             }
         }
+        running.forEach((to, step) -> steps.get(to).getInputsList().forEach(input -> edges.add(new LocalEdge(this, to, input, step))));
         // As on a cluster, tables are read before the values that are joined with them.
         for (int i : IntStream.range(0, steps.size()).boxed().sorted(Comparator.comparing(step -> !feedsTable(step))).toList()) {
             Records given = steps.get(i).getGivenSource().getRecords();
@@ -107,6 +113,10 @@ public final class LocalRunner {
             throw new IllegalArgumentException("the job has no function with the uid " + uid + "; its operators are " + uids);
         }
         return function.stored(state, key);
+    }
+
+    private LocalStep forwarder(int index) {
+        return (argument, row) -> emit(index, 0, row);
     }
 
     private LocalStep joinOf(int index) {
@@ -161,14 +171,26 @@ public final class LocalRunner {
             throw new IllegalStateException("in strict time, only records move event time: use watermark(time)");
         }
         clock = now;
+        sourceWatermarks.put(now, Math.max(watermark, sourceWatermarks.lastEntry().getValue()));
         for (Map.Entry<Integer, LocalStep> step : running.entrySet()) {
             int index = step.getKey();
+            long ownDataTime = Math.max(dataTimes[index], lags.dataTime(index, dataTime));
+            long ownWatermark = Math.max(ownDataTime, sourceWatermark(index));
+            for (LocalEdge edge : edges.stream().filter(one -> one.to == index).toList()) {
+                edge.release(ownDataTime);
+            }
             step.getValue().settle();
-            risen = watermark > watermarks[index];
-            watermarks[index] = Math.max(watermarks[index], watermark);
-            dataTimes[index] = Math.max(dataTimes[index], lags.dataTime(index, dataTime));
+            risen = ownWatermark > watermarks[index];
+            watermarks[index] = ownWatermark;
+            dataTimes[index] = ownDataTime;
             step.getValue().fire();
         }
+    }
+
+    /** Returns the watermark of the sources. A function after a hold gets the one from before its wait for the data. */
+    private long sourceWatermark(int index) {
+        long wait = steps.get(index).hasFunction() ? lags.timeWaits[index] : 0;
+        return wait > clock ? Long.MIN_VALUE : sourceWatermarks.floorEntry(wait == 0 ? clock : clock - wait - TIME_WAIT_MARGIN).getValue();
     }
 
     public void restart() throws Exception {
@@ -208,13 +230,10 @@ public final class LocalRunner {
 
     void emit(int from, int output, Row row) throws Exception {
         emitted = row;
-        List<Map.Entry<LocalStep, Integer>> takers = new ArrayList<>();
-        running.forEach((index, step) -> steps.get(index).getInputsList().stream()
-                .filter(input -> input.getStep() == from && input.getOutput() == output)
-                .map(Input::getArgument).forEach(argument -> takers.add(Map.entry(step, argument))));
+        List<LocalEdge> takers = edges.stream().filter(edge -> edge.input.getStep() == from && edge.input.getOutput() == output).toList();
         hasEffects |= takers.size() > 1;
-        for (Map.Entry<LocalStep, Integer> taker : takers) {
-            taker.getKey().take(taker.getValue(), row);
+        for (LocalEdge taker : takers) {
+            taker.take(row);
         }
     }
 }

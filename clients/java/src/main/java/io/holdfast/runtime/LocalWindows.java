@@ -48,6 +48,8 @@ final class LocalWindows implements LocalRunner.LocalStep {
     private final Map<LocalRunner.Row, Integer> arrivals = new IdentityHashMap<>();
     /** For count windows, the records of each key. */
     private final Map<ByteString, List<LocalRunner.Row>> counted = new HashMap<>();
+    /** The end of each key's newest window that has expired. */
+    private final Map<ByteString, Long> expiredEnds = new HashMap<>();
 
     LocalWindows(LocalRunner runner, int index) {
         this.runner = runner;
@@ -81,7 +83,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
             count(row);
             return;
         } else if (assigner.getGapMs() > 0) {
-            late = !add(argument, row, time, time + assigner.getGapMs(), false);
+            late = missesSession(row) || !add(argument, row, time, time + assigner.getGapMs(), false);
         } else {
             List<TimeWindow> windows = aligned.at(time);
             // A record in the gap between two windows has no window, and counts as late only in strict time.
@@ -93,6 +95,15 @@ final class LocalWindows implements LocalRunner.LocalStep {
         if (late) {
             runner.emit(index, 1, row.with(given.label().unstamped()));
         }
+    }
+
+    /** Reports whether a record is late because it may belong to a session that has expired. */
+    private boolean missesSession(LocalRunner.Row row) {
+        if (runner.strict || assigner.getProcessingTime()) {
+            return false;
+        }
+        boolean inside = panes.stream().anyMatch(p -> p.key.equals(row.key()) && p.start <= row.time() && row.time() <= p.end);
+        return row.time() <= expiredEnds.getOrDefault(row.key(), Long.MIN_VALUE) || !inside && isGivenUp(row.time() + assigner.getGapMs());
     }
 
     private void count(LocalRunner.Row row) throws Exception {
@@ -163,12 +174,14 @@ final class LocalWindows implements LocalRunner.LocalStep {
                 pane.earlier.stream().filter(old -> isGivenUp(old.window.getEnd())).forEach(old -> old.stamp.withdrawn = true);
             }
         }
+        panes.stream().filter(pane -> isGivenUp(pane.end)).forEach(pane -> expiredEnds.put(pane.key, pane.end));
         panes.removeIf(pane -> isGivenUp(pane.end));
     }
 
     private void emit(Pane pane) throws Exception {
         boolean revised = pane.behind || !pane.earlier.isEmpty();
         pane.stamp = new LocalLabel.Stamp(pane.earlier.stream().map(Emitted::stamp).toList());
+        pane.stamp.requested = lateness > 0 && pane.end - 1 <= runner.dataTimes[index];
         LocalLabel label = assigner.getProcessingTime() ? LocalLabel.PLAIN : new LocalLabel(pane.stamp, revised);
         if (step.hasJoin()) {
             join(pane, label);

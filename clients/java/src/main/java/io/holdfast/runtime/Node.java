@@ -24,8 +24,22 @@ public final class Node {
         public static final Routing FORWARD = new Routing(Partitioning.PARTITIONING_UNSPECIFIED, null, null, null);
     }
 
-    /** An output of a node: the side output with a tag, or the main output if there is no tag. */
-    public record Edge(Node from, String tag, Routing routing) {}
+    /**
+     * An output of a node: the side output with a tag, or the main output if there is no tag. {@code revisions} is set by
+     * withRevisions.
+     */
+    public record Edge(Node from, String tag, Routing routing, boolean revisions) {
+        public Edge(Node from, String tag, Routing routing) {
+            this(from, tag, routing, false);
+        }
+
+        /** Reports whether the program has asked for revisions here, or before the stateless functions that lead here. */
+        boolean wantsRevisions() {
+            boolean stateless = from.function != null && from.keyType() == null && from.async == null
+                    && !(from.function instanceof CheckpointedFunction);
+            return revisions || stateless && from.arguments.stream().flatMap(in -> in.edges.stream()).anyMatch(Edge::wantsRevisions);
+        }
+    }
 
     /** An input stream of a node. If {@code project} is set, the result of {@code project} is sent instead of each value. */
     public record Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project) {
