@@ -58,6 +58,8 @@ export class Tap<T> {
   repeats = false
   /** The kinds of the program's functions that the values have passed in this step, for warnings about changes. */
   functions: FunctionKind[] = []
+  /** Whether the consumers of the values want each version of a provisional result. */
+  revisions = false
 
   /** If `given` is set, the values are still the call's input, decoded with that codec, and need not be sent back. */
   constructor(
@@ -156,6 +158,10 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
     const onError = recordErrors(step.onRecordError)
     return Step.fromPartial({ ...step, uid, onError, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
   })
+  for (const input of steps.flatMap((step) => step.inputs)) {
+    const from = steps[input.step] as Step
+    input.revisions ||= isStateless(from) && from.inputs.some((before) => before.revisions)
+  }
   const works = all.map((vertex, index) => {
     const [{ work, step, joined }, uid] = [vertex, steps[index]?.uid ?? ""]
     const owner = vertex.decodes ?? all.find((window) => window.fold === vertex)
@@ -163,6 +169,11 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
     return work && { ...work, uid, functions, policy: step.onRecordError, jobPolicy: ofJob }
   })
   return { steps, works }
+}
+
+/** Reports whether a step is a function whose output keeps the stamps of its input. */
+export function isStateless({ function: f, inputs }: Step): boolean {
+  return !!f && !f.operatorStates.length && !f.snapshots && !f.capacity && !inputs.some((input) => input.keyType)
 }
 
 /** Returns the vertices that are connected to any of the given ones, in the order in which they were made. */

@@ -85,7 +85,7 @@ export class Sink {
       "parallelism.default": options.parallelism,
     }
     const settings = propertiesOf(options.settings, own)
-    const plan = { jobName: name, steps, settings, maxParallelism, deadLetters, deadLetterRows, withdrawals: true }
+    const plan = { jobName: name, steps, settings, maxParallelism, deadLetters, deadLetterRows, withdrawals: true, holds: true }
     return { plan: Plan.fromPartial(plan), works }
   }
 }

@@ -152,7 +152,8 @@ export class Flow<K, T> {
         mark?.(row, value)
         return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
-      return { from: tap.vertex, output, partitioning, keyType: key?.type, argument, functions: tap.functions }
+      const { vertex: from, functions, revisions } = tap
+      return { from, output, partitioning, keyType: key?.type, argument, functions, revisions }
     })
   }
 }
@@ -202,11 +203,27 @@ export class Stream<T> extends Flow<undefined, T> {
    * necessary, and drops any value that is withdrawn. After `longestWait` ms, a value is emitted anyway. If the result changes
    * later, the new version is emitted too, and the job reports the late change. At the end of the input, `final` emits all
    * remaining values.
+   *
+   * After `final`, event-time timers wait for the data too, so a pause of the input fires none before `longestWait` has passed. For
+   * that purpose, `final` may follow a source directly.
    */
   final(options: OperatorOptions & { longestWait?: number } = {}): Stream<T> {
     const edges = new Stream(this.taps, this.codec).edges(0, encodeWith(this.codec))
     const vertex = new Vertex({ ...placed(options, "final"), final: { longestWaitMs: duration(options.longestWait) } }, edges)
     return new Stream([valuesOf(vertex, this.codec)], this.codec)
+  }
+
+  /**
+   * Gives each version of a provisional result at once to the keyed functions, asynchronous calls and count windows that read this
+   * stream, also through `keyBy` and stateless functions. By default they get each result once, when it is final.
+   */
+  withRevisions(): Stream<T> {
+    const taps = this.taps.map((tap) => {
+      const next = new Tap<T>(tap.vertex, tap.given)
+      tap.add((value, at) => next.put(value, at))
+      return Object.assign(next, { emitter: tap.emitter, functions: tap.functions, repeats: true, revisions: true })
+    })
+    return new Stream(taps, this.codec, this.route)
   }
 
   /** Sets the codec used to send these values between operators and to store them in windows and joins. */
@@ -372,6 +389,7 @@ export class Stream<T> extends Flow<undefined, T> {
       const next = new Tap<R>(tap.vertex, same && tap.given)
       next.emitter = tap.vertex.joined.push(options.name ?? "function")
       next.functions = [...new Set([...tap.functions, kind])]
+      next.revisions = tap.revisions
       tap.add((value, at) => {
         at.running[0] = next.emitter
         return f(tap.own(value, at), at, next)

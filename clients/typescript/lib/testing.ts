@@ -7,21 +7,24 @@ import {
   Call,
   CallKind,
   type DeepPartial,
+  type Input,
   JoinKind,
   Operation,
   StateKind,
   type Step,
   TimerOperation,
 } from "./generated/simple.js"
+import { isStateless } from "./graph.js"
 import { Instance } from "./instance.js"
 import type { Job } from "./job.js"
 import { fill, type KafkaRecord } from "./kafka.js"
 import { keyEncoder } from "./keys.js"
 import { declines, retryOf } from "./policies.js"
 import type { Row } from "./reply.js"
+import { Hold } from "./testhold.js"
 import { join } from "./testjoins.js"
-import { isStateless, isWithdrawn, type Lags, lagsOf, longestWaitOf, unstamped } from "./testlabels.js"
-import { type Clock, final, type Host, type Item, type Keyed, window } from "./testwindows.js"
+import { isWithdrawn, type Lags, lagsOf, unstamped } from "./testlabels.js"
+import { type Clock, type Host, type Item, type Keyed, window } from "./testwindows.js"
 
 type Entry = { value: Buffer; mapKey: Buffer | null; written: number }
 /**
@@ -36,6 +39,9 @@ const idOf = (step: number, { key }: Pick<Item, "key">) => `${step} ${key?.toStr
 
 /** The maximum number of event-time timers that a key's timers may set after the end of the input. */
 const TIMERS_AT_END = 1000
+
+/** How much longer than the holds before it a function's watermark waits, in ms, so that held values come before the timers. */
+const TIME_WAIT_MARGIN = 1000
 
 const wire = (time: number) => (Number.isFinite(time) ? BigInt(time) : time > 0 ? 2n ** 63n - 1n : -(2n ** 63n))
 
@@ -63,6 +69,9 @@ export class TestRun {
   /** The watermark and the data time of each step. Time advances in one step at a time. */
   readonly #times: { watermark: number; dataTime: number }[]
   readonly #lags: Lags[]
+  readonly #edges: { to: number; input: Input; hold?: Hold }[]
+  /** The watermarks of the sources so far, each with the time of the clock. */
+  readonly #watermarks: { watermark: number; clock: number }[] = []
   readonly #strict: boolean
   #clock = 0
   /**
@@ -76,7 +85,13 @@ export class TestRun {
     this.#times = job.plan.steps.map(() => ({ watermark: -Infinity, dataTime: -Infinity }))
     this.#strict = ["strict-time", "flink-semantics"].some((name) => isOn(name, job.plan.settings))
     this.#keyed = job.plan.steps.map(() => new Map())
-    this.#lags = lagsOf(job.plan.steps, this.#strict)
+    this.#lags = lagsOf(job.plan.steps, this.#strict, job.plan.settings)
+    this.#edges = job.plan.steps.flatMap(({ inputs }, to) =>
+      inputs.map((input, index) => {
+        const wait = this.#lags[to]?.waits[index]
+        return { to, input, hold: wait && new Hold(wait, (item) => this.#unit(() => this.#deliver(to, input, item))) }
+      }),
+    )
   }
 
   /** Opens the functions of a job, and sends the values of the job's `fromValues` sources. */
@@ -136,11 +151,17 @@ export class TestRun {
     if (this.#strict && idleUntil > watermark)
       throw new Error("in strict time, only records move event time: call watermark() instead")
     this.#clock = Math.max(this.#clock, clock)
+    const newest = Math.max(watermark, idleUntil)
+    if (newest > (this.#watermarks.at(-1)?.watermark ?? -Infinity))
+      this.#watermarks.push({ watermark: newest, clock: this.#clock })
     for (const [step, times] of this.#times.entries()) {
+      const dataTime = Math.max(times.dataTime, watermark - (this.#lags[step]?.lag ?? 0))
+      for (const { hold } of this.#edges.filter(({ to }) => to === step)) await hold?.release(dataTime, this.#clock)
       for (const keyed of this.#keyed[step]?.values() ?? []) await keyed.settle?.()
-      const risen = Math.max(watermark, idleUntil) > times.watermark
-      times.watermark = Math.max(times.watermark, watermark, idleUntil)
-      times.dataTime = Math.max(times.dataTime, watermark - (this.#lags[step]?.lag ?? 0))
+      const before = times.watermark
+      times.watermark = Math.max(dataTime, this.#sourceWatermark(step))
+      times.dataTime = dataTime
+      const risen = times.watermark > before
       const isDue = ({ time, clock, waits }: Due) => time <= this.#now(step, clock) && (clock === "processing" || risen || !waits)
       for (;;) {
         const [first] = [...this.#timers]
@@ -153,6 +174,13 @@ export class TestRun {
         if (first[1].owner) await this.#release(step, first[1].owner)
       }
     }
+  }
+
+  /** Returns the watermark of the sources. A function after a hold gets the one from before its wait for the data. */
+  #sourceWatermark(step: number): number {
+    const wait = this.job.plan.steps[step]?.function && this.#lags[step]?.timeWait
+    const until = wait ? this.#clock - wait - TIME_WAIT_MARGIN : this.#clock
+    return this.#watermarks.findLast(({ clock }) => clock <= until)?.watermark ?? -Infinity
   }
 
   /** Takes a checkpoint, and continues from it with new instances of the functions. */
@@ -251,29 +279,33 @@ export class TestRun {
   }
 
   /** Emits a record, a window's result or a pair, each of which fails on its own. */
-  async #begin(from: number, output: number, item: Item): Promise<void> {
+  #begin(from: number, output: number, item: Item): Promise<void> {
+    return this.#unit(() => this.#put(from, output, item))
+  }
+
+  /** Runs work whose failure undoes nothing that came before it. */
+  async #unit(work: () => Promise<void>): Promise<void> {
     const before = this.#hasEffects
     this.#hasEffects = false
-    await this.#put(from, output, item)
+    await work()
     this.#hasEffects = before
   }
 
-  #takers(from: number, output: number) {
-    return this.job.plan.steps.flatMap((step, index) =>
-      step.inputs.filter((input) => input.step === from && input.output === output).map((input) => ({ ...input, step, index })),
-    )
+  async #put(from: number, output: number, item: Item): Promise<void> {
+    const takers = this.#edges.filter(({ input }) => input.step === from && input.output === output)
+    this.#hasEffects ||= takers.length > 1
+    for (const { to, input, hold } of takers) {
+      await (hold ? hold.take(item, this.#now(to, "data"), this.#clock) : this.#deliver(to, input, item))
+    }
   }
 
-  async #put(from: number, output: number, item: Item): Promise<void> {
-    const takers = this.#takers(from, output)
-    this.#hasEffects ||= takers.length > 1
-    for (const { step, index, argument, keyType } of takers) {
-      if (step.function) await this.#take(index, item, !!keyType, argument)
-      else if (step.elsewhere) throw new Error(`the operator "${step.uid}" runs in another program, and needs a cluster`)
-      else if (step.builtIn) throw new Error(`the operator "${step.uid}" is built into the nodes, and needs a cluster`)
-      else if (step.join?.mergesRows) throw new Error(`the join "${step.uid}" takes changes, and needs a cluster`)
-      else await this.#builtin(index, step, item).take(item, argument)
-    }
+  async #deliver(index: number, { argument, keyType }: Input, item: Item): Promise<void> {
+    const step = this.job.plan.steps[index] as Step
+    if (step.function) await this.#take(index, item, !!keyType, argument)
+    else if (step.elsewhere) throw new Error(`the operator "${step.uid}" runs in another program, and needs a cluster`)
+    else if (step.builtIn) throw new Error(`the operator "${step.uid}" is built into the nodes, and needs a cluster`)
+    else if (step.join?.mergesRows) throw new Error(`the join "${step.uid}" takes changes, and needs a cluster`)
+    else await this.#builtin(index, step, item).take(item, argument)
   }
 
   /**
@@ -315,9 +347,7 @@ export class TestRun {
   #make(step: Step, key: Item["key"], host: Host): Keyed {
     if (step.window) return window(step.window, key, host)
     if (step.join) return join(step.join, host)
-    const pass = async (item: Item) => (step.final ? host.put(item) : void this.#sink(step.uid).items.push(item))
-    const longestWait = longestWaitOf(step, this.job.plan.settings)
-    return longestWait === undefined ? { take: pass } : final(longestWait, !step.final, host, pass)
+    return { take: async (item) => (step.final ? host.put(item) : void this.#sink(step.uid).items.push(item)) }
   }
 
   #host(index: number): Host {

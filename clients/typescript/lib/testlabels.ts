@@ -1,10 +1,11 @@
 // Provisional results in the test helper. No withdrawals are sent: a step that keeps a value checks the value's stamp instead.
-import { JoinKind, type Step } from "./generated/simple.js"
+import { type Input, JoinKind, type Step } from "./generated/simple.js"
+import { isStateless } from "./graph.js"
 
 /** Identifies a result that may be withdrawn. Everything that stateless functions derive from the result has the same stamp. */
 export interface Stamp {
   withdrawn?: boolean
-  /** Whether the result is within the allowed lateness, so that append-only sinks accept it immediately. */
+  /** Whether the result is within the allowed lateness, so that implicit holds pass it on immediately. */
   requested?: boolean
   /** The results that this one replaces. */
   replaces: Stamp[]
@@ -25,9 +26,16 @@ export function withdraw(stamp?: Stamp): void {
   if (stamp) stamp.withdrawn = true
 }
 
-/** Reports whether a step is a function whose output keeps the stamps of its input. */
-export function isStateless({ function: f, inputs }: Step): boolean {
-  return !!f && !f.operatorStates.length && !f.snapshots && !f.capacity && !inputs.some((input) => input.keyType)
+/** How a step's input is held. */
+export interface Wait {
+  /** The longest wait in ms. */
+  longest: number
+  /** Whether results within the allowed lateness pass without waiting. */
+  implicit: boolean
+  /** Whether the values of each key stay in the order of time. */
+  keyed: boolean
+  /** Whether a count window follows, which counts each result within the lateness. */
+  counted: boolean
 }
 
 /** How long, in ms, a step's inputs and results may still change after data time has passed their timestamps. */
@@ -36,16 +44,24 @@ export interface Lags {
   ownLag: number
   /** Whether an input can have provisional values. */
   takesProvisional: boolean
+  /** How each input is held, if at all. */
+  waits: (Wait | undefined)[]
+  /** How long the watermark of a function waits for the data at most, in ms. It is 0 unless a hold comes before the step. */
+  timeWait: number
 }
 
 /** Computes the lags of all steps, as a node does. */
-export function lagsOf(steps: Step[], strict: boolean): Lags[] {
+export function lagsOf(steps: Step[], strict: boolean, settings: Record<string, string>): Lags[] {
   const found: (Lags & { provisional: boolean })[] = []
+  const isProvisional = (input: Input) => found[input.step]?.provisional && !(steps[input.step]?.window && input.output)
   for (const step of steps) {
     const { join, window } = step
     const inputs = step.inputs.filter((input) => join?.kind !== JoinKind.TABLE || !input.argument)
     const before = inputs.flatMap((input) => found[input.step] ?? [])
-    const takes = inputs.some((input) => found[input.step]?.provisional && !(steps[input.step]?.window && input.output))
+    const takes = inputs.some(isProvisional)
+    const waits = step.inputs.map((input) =>
+      step.final || isProvisional(input) ? waitOf(step, input, strict, settings) : undefined,
+    )
     const by = window?.assigner ?? join?.assigner
     const byEventTime = !!by && !by.count && !by.processingTime
     const makes = byEventTime || join?.kind === JoinKind.TABLE_AS_OF || (join?.kind === JoinKind.INTERVAL && join.leftOuter)
@@ -55,6 +71,8 @@ export function lagsOf(steps: Step[], strict: boolean): Lags[] {
       lag: Math.max(0, ...before.map(({ lag, ownLag }) => lag + ownLag)),
       ownLag: Number((window ?? join)?.allowedLatenessMs ?? 0) + grace,
       takesProvisional: takes,
+      waits,
+      timeWait: Math.max(0, ...before.map(({ timeWait }) => timeWait), ...waits.map((wait) => wait?.longest ?? 0)),
       provisional: makes || (takes && (isStateless(step) || (!!join && !by))),
     })
   }
@@ -63,10 +81,18 @@ export function lagsOf(steps: Step[], strict: boolean): Lags[] {
 
 const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
-/** Returns the longest time in ms that a step holds provisional values, or undefined if it holds none. */
-export function longestWaitOf({ final, connectorSink }: Step, settings: Record<string, string>): number | undefined {
-  if (final) return Number(final.longestWaitMs) || Infinity
-  if (!connectorSink || connectorSink.connector === "program" || connectorSink.properties.key) return undefined
+/** Returns how a step holds the provisional values of an input, or undefined if it takes them at once. */
+function waitOf(step: Step, input: Input, strict: boolean, settings: Record<string, string>): Wait | undefined {
+  const { final, connectorSink, function: f, window } = step
+  if (final) return { longest: Number(final.longestWaitMs) || Infinity, implicit: false, keyed: false, counted: false }
+  const [keyed, counted] = [!!input.keyType, !!window?.assigner?.count]
+  const appends = connectorSink && connectorSink.connector !== "program" && !connectorSink.properties.key
+  const irreversible = counted || (f && (f.capacity || step.inputs.some(({ keyType }) => keyType)))
+  const holds = appends || (irreversible && !input.revisions && !strict)
+  return holds ? { longest: maxIdleLag(settings), implicit: true, keyed, counted } : undefined
+}
+
+function maxIdleLag(settings: Record<string, string>): number {
   const [, count = "5", unit = "m"] = /^\s*(\d+)\s*(ms|milli|[smhd]|$)/.exec(settings["pipeline.max-idle-lag"] ?? "") ?? []
   return Number(count) * (UNITS[unit] ?? 1)
 }

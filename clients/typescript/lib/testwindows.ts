@@ -1,4 +1,4 @@
-// Windows and `final` for the test helper. They keep every record, and produce the same results as a node.
+// Windows for the test helper. They keep every record, and produce the same results as a node.
 import { float64, integer } from "./codecs.js"
 import { decode, pack, toBuffer } from "./columns.js"
 import { Aggregate, type Window, type WindowAssigner } from "./generated/simple.js"
@@ -69,12 +69,18 @@ export function panes(
   const [open, counted] = [new Set<Pane>(), [] as Item[]]
   const givenUp = ({ end }: Bounds) => end - 1 + host.ownLag <= host.now(by.processingTime ? clock : "data")
 
+  /** Reports whether a record may belong to a session that has expired. `first` is the first session that it would join. */
+  function missesSession(own: Bounds, first?: Pane): boolean {
+    if (!gap || host.strict || by.processingTime) return false
+    return [...open].some((p) => givenUp(p) && own.start <= p.end) || (givenUp(own) && own.start < (first?.start ?? Infinity))
+  }
+
   function add(item: Item, argument: number, { start, end }: Bounds, again = false): boolean {
     const touches = (p: Pane) => (gap ? p.start <= end && start <= p.end : p.start === start)
     const met = [...open].filter((p) => (again || !givenUp(p)) && touches(p)).sort((a, b) => a.start - b.start)
     const sides = [0, 1].map((i) => [...met.flatMap((p) => p.sides[i] ?? []), ...(i === argument ? [item] : [])]) as Pane["sides"]
     const bounds = { start: Math.min(start, ...met.map((p) => p.start)), end: Math.max(end, ...met.map((p) => p.end)) }
-    if (givenUp(bounds) && !again) return false
+    if (!again && (givenUp(bounds) || missesSession({ start, end }, met[0]))) return false
     const pane: Pane = { ...bounds, sides, earlier: met.flatMap(emittedBy) }
     for (const merged of met) open.delete(merged)
     open.add(pane)
@@ -88,7 +94,7 @@ export function panes(
   async function fire(pane: Pane, behind: boolean): Promise<void> {
     if (!open.has(pane)) return
     const replaces = pane.earlier.map((old) => old.stamp)
-    pane.stamp = { requested: pane.end - 1 <= host.now("data"), replaces }
+    pane.stamp = { requested: lateness > 0 && pane.end - 1 <= host.now("data"), replaces }
     await result(pane, by.processingTime ? undefined : { stamp: pane.stamp, revision: behind || replaces.length > 0 })
     replaces.forEach(withdraw)
   }
@@ -131,31 +137,6 @@ export function panes(
     for (const pane of [...open].filter(({ sides }) => sides.some((items) => items.some(isWithdrawn)))) rebuild(pane)
   }
   return { take, settle }
-}
-
-/**
- * Holds provisional values until they are final, or for `longestWait` ms. In front of a sink, results within the allowed lateness
- * are emitted immediately.
- */
-export function final(longestWait: number, forSink: boolean, host: Host, pass: (item: Item) => Promise<void>): Keyed {
-  const passed = new Set<Stamp>()
-  const hasChanged = (stamp: Stamp): boolean => stamp.replaces.some((old) => passed.has(old) || hasChanged(old))
-  async function take(item: Item): Promise<void> {
-    const stamp = item.label?.stamp
-    if (!stamp || item.time <= host.now("data") || (forSink && stamp.requested)) {
-      return pass({ ...item, label: unstamped(item.label) })
-    }
-    let waits = true
-    const release = async () => {
-      if (!waits || stamp.withdrawn) return
-      waits = false
-      passed.add(stamp)
-      await pass({ ...item, label: { revision: hasChanged(stamp) } })
-    }
-    host.at(item.time, "data", release)
-    if (longestWait < Infinity) host.at(host.now("processing") + longestWait, "processing", () => release())
-  }
-  return { take }
 }
 
 export const inOrder = (items: Item[], host: Host) =>

@@ -102,3 +102,82 @@ test("files get each result once", async () => {
     ['"2"'],
   )
 })
+
+type Counts = ReturnType<typeof counts>
+const byKey = (rows: Counts) => rows.keyBy(({ key }) => key)
+const consumers: Record<string, (rows: Counts) => hf.Stream<{ value: number }>> = {
+  "a keyed function": (rows) => byKey(rows).process({}, (row) => row),
+  "an asynchronous call": (rows) => rows.mapAsync(async (row) => row),
+  "a count window": (rows) =>
+    byKey(rows)
+      .window({ count: 1 })
+      .sum(({ value }) => value),
+}
+
+for (const [name, consume] of Object.entries(consumers)) {
+  const startWith = (rows: Counts) => start(consume(rows).map(({ value }) => `${value}`))
+
+  for (const revisions of [false, true]) {
+    test(`${name} gets ${revisions ? "each version if it asks" : "each result once"}`, async () => {
+      const rows = revisions ? counts().withRevisions() : counts()
+      const { run, send, standing } = await startWith(rows.filter(Boolean).rebalance().filter(Boolean))
+      await send("a", 100)
+      await run.advance({ idleUntil: 5000 })
+      await send("a", 200)
+      await run.advance({ watermark: 999 })
+      assert.deepEqual(standing(), revisions ? ["1", "2"] : ["2"])
+    })
+  }
+
+  test(`${name} gets results within the lateness at once`, async () => {
+    const { run, send, standing } = await startWith(counts({ allowedLateness: 5000 }))
+    await send("a", 100)
+    await run.advance({ watermark: 999 })
+    await send("a", 200)
+    assert.deepEqual(standing(), ["1", "2"])
+  })
+}
+
+test("the end of an implicit wait releases the results of a key in the order of time", async () => {
+  const starts = byKey(counts()).process({}, (row) => `${row.start}`)
+  const { run, send, standing } = await start(starts, { settings: { "pipeline.max-idle-lag": "10 s" } })
+  await send("a", 1100)
+  await run.advance({ idleUntil: 5000 })
+  await run.advance({ clock: 9000 })
+  await send("a", 100)
+  assert.deepEqual(standing(), [])
+  await run.advance({ clock: 10_000 })
+  assert.deepEqual(standing(), ["0", "1000"])
+})
+
+test("timers after final wait for the data, or for the longest wait", async () => {
+  const keyed = hf.fromKafka(kafka).final({ uid: "waits", longestWait: 60_000 }).keyBy(String)
+  const alarms = keyed.process({}, (_word, _states, context) => context.setTimer({ time: context.timestamp + 1000 }), {
+    onTimer: (_timer, _states, { key }) => key,
+  })
+  const { run, send, standing } = await start(alarms)
+  await send("a", 100)
+  await send("b", 200)
+  await run.advance({ idleUntil: 5000 })
+  await run.advance({ watermark: 1100, clock: 60_000 })
+  assert.deepEqual(standing(), ["a"])
+  await run.advance({ clock: 61_000 })
+  assert.deepEqual(standing(), ["a", "b"])
+})
+
+for (const strictTime of [false, true]) {
+  test(`a record that may belong to an expired session, strict time ${strictTime}`, async () => {
+    const sessions = words().window({ gap: 100 }).count()
+    const { run, send, standing } = await start(
+      sessions.map(({ key, start, end }) => `${key} ${start}-${end}`),
+      { strictTime },
+    )
+    await send("a", 0)
+    await send("b", 90)
+    await run.advance({ watermark: 160 })
+    await send("a", 80)
+    await send("b", 50)
+    await run.end()
+    assert.deepEqual(standing(), strictTime ? ["a 0-100", "a 80-180", "b 50-190"] : ["a 0-100", "b 90-190"])
+  })
+}
