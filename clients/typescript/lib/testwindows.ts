@@ -92,7 +92,7 @@ export function panes(
   }
 
   async function fire(pane: Pane, behind: boolean): Promise<void> {
-    if (!open.has(pane)) return
+    if (!open.has(pane) || pane.stamp) return
     const replaces = pane.earlier.map((old) => old.stamp)
     pane.stamp = { requested: lateness > 0 && pane.end - 1 <= host.now("data"), replaces }
     await result(pane, by.processingTime ? undefined : { stamp: pane.stamp, revision: behind || replaces.length > 0 })
@@ -131,6 +131,11 @@ export function panes(
     const taken = windows.filter((bounds) => add(item, argument, bounds))
     // A record in the gap between two windows belongs to no window. Only strict time treats such a record as late.
     if (windows.length ? !taken.length : host.strict && time + lateness <= host.now("data")) await late()
+    else if (lateness && !host.takesProvisional) {
+      // Each record within the lateness has a result of its own.
+      const due = [...open].filter(({ end }) => end - 1 <= host.now(clock))
+      for (const pane of due.sort((a, b) => a.end - b.end)) await fire(pane, true)
+    }
   }
 
   async function settle(): Promise<void> {

@@ -94,6 +94,8 @@ final class LocalWindows implements LocalRunner.LocalStep {
         }
         if (late) {
             runner.emit(index, 1, row.with(given.label().unstamped()));
+        } else if (lateness > 0 && !runner.lags.takesProvisional[index]) {
+            fire(); // each record within the lateness has a result of its own
         }
     }
 
