@@ -403,7 +403,7 @@ func markText(m watermark.Mark) string { return fmt.Sprintf("time %d (idle: %v)"
 // setWatermarks reads the watermark strategy of the subtask's source.
 func (f *facts) setWatermarks(view *coordinator.View) {
 	if f.assign.GetEventTime() {
-		f.watermarks, f.time = view.WatermarksOf(f.subtask.ID), view.RestoredTimeOf(f.subtask.ID)
+		f.watermarks = view.WatermarksOf(f.subtask.ID)
 		f.followed = view.FollowsSinks(f.subtask.JobID)
 	}
 	if sink := f.watermarks.GetFollowsSink(); sink != "" {

@@ -27,8 +27,6 @@ type facts struct {
 
 	// `watermarks` is the watermark strategy of the subtask's source, or nil.
 	watermarks *holdfastv1.WatermarkStrategy
-	// `time` is the event time in the attempt's restore point.
-	time coordinator.RestoredTime
 	// `followed` is set if any source of the job takes its event time from a sink of the same job. If this subtask's source does,
 	// `written` is the event time up to which that sink has written.
 	followed bool
@@ -63,6 +61,8 @@ type assignment struct {
 	inputs, outputs []coordinator.EdgeView
 	// `unfinished` lists the states that may still hold entries after the end of the input.
 	unfinished []unfinished
+	// `time` is the event time in the attempt's restore point.
+	time coordinator.RestoredTime
 }
 
 func assignmentOf(view *coordinator.View, subtask uint64) assignment {
@@ -70,6 +70,9 @@ func assignmentOf(view *coordinator.View, subtask uint64) assignment {
 	a.space, _ = view.SpaceOf(subtask)
 	a.inputs, a.outputs = view.EdgesOf(subtask)
 	a.unfinished = unfinishedStates(view.StatesOf(subtask))
+	if a.assign.GetEventTime() {
+		a.time = view.RestoredTimeOf(subtask)
+	}
 	return a
 }
 
