@@ -53,6 +53,13 @@ func (e *edition) flowOf(op *chain.Operator) *resultflow.Operator {
 // output by the watermark.
 func (e *edition) keepsClosedWindows(lateOutput bool) bool { return e.withdraws || !lateOutput }
 
+// RemembersSessions reports whether a record that belongs to an expired session is late. In strict time it begins a new session, as in
+// Flink, and so it does in release 0.2.0.
+func (l *Lifetime) RemembersSessions() bool {
+	rt := l.op.Runtime
+	return rt != nil && editionOf(l.op).withdraws && !l.processing && !rt.StrictTime()
+}
+
 // RevisesJoins reports whether a join keeps the values that it has joined, to join them again if a partner changes.
 func (r *Results) RevisesJoins() bool { return r.edition.withdraws }
 

@@ -29,7 +29,8 @@ type Part struct {
 // An accumulator that is not a number is preceded by its length, in 4 bytes. A count in a tumbling window thus takes 16 bytes,
 // which the working copy stores inline with the key.
 //
-// After the current sessions come the outdated ones, with their start and end swapped, and with an empty accumulator.
+// After the current sessions come the outdated ones, with their start and end swapped, and with an empty accumulator. The newest
+// expired session may follow in the same form, with the lowest bit set.
 type PartFormat struct {
 	numbers bool
 	fields  int
@@ -87,6 +88,18 @@ func (f PartFormat) IsBoundsOnly(p Part) bool {
 	return p.end < p.Start && f.fields == sessionFields
 }
 
+// appendBounds appends the bounds of an outdated or expired session.
+func (f PartFormat) appendBounds(dst []byte, w Window, expired bool) []byte {
+	bounds := Part{Start: w.End, end: w.Start, unreported: expired}
+	if f.numbers {
+		bounds.Acc = make([]byte, NumberBytes)
+	}
+	return f.append(dst, bounds)
+}
+
+// isExpired reports whether stored bounds are those of an expired session.
+func (PartFormat) isExpired(bounds Part) bool { return bounds.unreported }
+
 const sessionFields = 2
 
 // `seek` returns the offset in b of the first slice that starts at or after the given time. A damaged part ends the search.
@@ -140,6 +153,8 @@ type StoredParts struct {
 	Format PartFormat
 	// outdated holds the bounds of the sessions whose last results are out of date. Load reads them, and Save writes them back.
 	outdated []Window
+	// expired holds the bounds of the key's newest expired session, if records could still belong to it. It has at most one element.
+	expired []Window
 	// `before` and `after` are the numbers of bytes around the parts that were loaded, which Save leaves unchanged.
 	before, after int
 	// heldSlices is nil unless new slices may be held outside the state.
@@ -183,15 +198,19 @@ func (o *StoredParts) loadSlices(from, through int64) ([]Part, error) {
 
 func (o *StoredParts) decode(held []byte) (_ []Part, err error) {
 	o.held, o.parts, o.outdated = append(o.held[:0], held...), o.parts[:0], o.outdated[:0]
+	o.expired = o.expired[:0]
 	for b := o.held; len(b) > 0; {
 		var p Part
 		if p, b, err = o.Format.Next(b); err != nil {
 			return nil, o.Op.StateError(o.Index, "read", err)
 		}
-		if o.Format.IsBoundsOnly(p) {
-			o.outdated = append(o.outdated, Window{Start: p.end, End: p.Start})
-		} else {
+		switch {
+		case !o.Format.IsBoundsOnly(p):
 			o.parts = append(o.parts, p)
+		case o.Format.isExpired(p):
+			o.expired = append(o.expired, Window{Start: p.end, End: p.Start})
+		default:
+			o.outdated = append(o.outdated, Window{Start: p.end, End: p.Start})
 		}
 	}
 	return o.parts, nil
@@ -203,7 +222,7 @@ func (o *StoredParts) Save(parts []Part) error {
 	if err != nil {
 		return err
 	}
-	if len(parts)+len(o.outdated)+o.before+o.after == 0 {
+	if len(parts)+len(o.outdated)+len(o.expired)+o.before+o.after == 0 {
 		e.Delete()
 		return nil
 	}
@@ -212,11 +231,10 @@ func (o *StoredParts) Save(parts []Part) error {
 		o.scratch = o.Format.append(o.scratch, p)
 	}
 	for _, w := range o.outdated {
-		bounds := Part{Start: w.End, end: w.Start}
-		if o.Format.numbers {
-			bounds.Acc = make([]byte, NumberBytes)
-		}
-		o.scratch = o.Format.append(o.scratch, bounds)
+		o.scratch = o.Format.appendBounds(o.scratch, w, false)
+	}
+	for _, w := range o.expired {
+		o.scratch = o.Format.appendBounds(o.scratch, w, true)
 	}
 	if err := o.Op.Runtime.CheckPieced(o.before + len(o.scratch) + o.after); err != nil {
 		return o.Op.StateError(o.Index, "write", fmt.Errorf("the open windows of a key: %w", err))

@@ -18,6 +18,8 @@ import (
 type sessionWindows[T, V any] struct {
 	*keyWindows[T, V]
 	gap int64
+	// remembersExpired is set if a record that belongs to an expired session is late.
+	remembersExpired bool
 	// extendsInPlace enables the shortcut extendNewest.
 	extendsInPlace bool
 	// buffer holds the result of sessionsOf.
@@ -25,7 +27,7 @@ type sessionWindows[T, V any] struct {
 }
 
 func newSessionWindows[T, V any](k *keyWindows[T, V], a Assigner) *sessionWindows[T, V] {
-	s := &sessionWindows[T, V]{keyWindows: k, gap: a.size.Milliseconds()}
+	s := &sessionWindows[T, V]{keyWindows: k, gap: a.size.Milliseconds(), remembersExpired: k.lifetime.RemembersSessions()}
 	s.openShortcuts()
 	return s
 }
@@ -99,7 +101,7 @@ func (s *sessionWindows[T, V]) add(v T) (bool, error) {
 	sessions := s.sessionsOf(parts, times)
 	merged, first, end := mergeSessions(sessions, own)
 	absorbed := sessions[first:end]
-	if now.IsLate(merged.MaxTime()) {
+	if now.IsLate(merged.MaxTime()) || s.mayBelongToExpired(own, absorbed, now) {
 		return false, nil
 	}
 	if err := s.outdateAll(parts, absorbed, now); err != nil {
@@ -118,6 +120,15 @@ func (s *sessionWindows[T, V]) add(v T) (bool, error) {
 		return true, err
 	}
 	return true, s.saveChanged(parts, &parts[i], merged, now)
+}
+
+// mayBelongToExpired reports whether a record, which by itself forms the session `own`, could be part of an expired session. Such a
+// session is remembered only until `own` has expired too. An older record is in time only if it lies within a live session.
+func (s *sessionWindows[T, V]) mayBelongToExpired(own Window, absorbed []Window, now provisional.Moment) bool {
+	if !s.remembersExpired || len(absorbed) > 0 && absorbed[0].Start <= own.Start {
+		return false
+	}
+	return len(s.expired) > 0 && own.Start <= s.expired[0].End || now.IsLate(own.MaxTime())
 }
 
 // hasTimerFor reports whether one of the absorbed sessions has a timer that fires early enough for the merged session.
@@ -190,7 +201,7 @@ func (s *sessionWindows[T, V]) fold(in provisional.Input) error {
 
 func (s *sessionWindows[T, V]) advance(timer provisional.Timer) error {
 	parts, sessions, err := s.loadSessions()
-	if err != nil || len(sessions) == 0 {
+	if err != nil || len(sessions)+len(s.expired) == 0 {
 		return err
 	}
 	now := s.lifetime.MomentOf(&timer)
@@ -221,6 +232,7 @@ func (s *sessionWindows[T, V]) expire(parts []Part, sessions []Window, now provi
 			}
 			parts = parts[len(own):] // sessions expire in order
 			s.outdated = slices.DeleteFunc(s.outdated, w.overlaps)
+			s.expired = append(s.expired[:0], w)
 		case phase == provisional.Closed:
 			closed.Add(w.MaxTime(), accumulatorBytes(own))
 		case now.Closes:
@@ -232,10 +244,26 @@ func (s *sessionWindows[T, V]) expire(parts []Part, sessions []Window, now provi
 			return err
 		}
 	}
-	if err := s.lifetime.Keep(closed); err != nil {
+	if err := errors.Join(s.lifetime.Keep(closed), s.watchExpired(len(parts) > 0)); err != nil {
 		return err
 	}
 	return s.Save(parts)
+}
+
+// watchExpired forgets the expired session once a record at its end would be late anyway. Until then the key needs a timer, which it
+// has if it has other parts.
+func (s *sessionWindows[T, V]) watchExpired(hasParts bool) error {
+	if len(s.expired) == 0 {
+		return nil
+	}
+	last := s.sessionAt(s.expired[0].End).MaxTime()
+	switch {
+	case !s.remembersExpired || s.lifetime.Now().IsLate(last):
+		s.expired = s.expired[:0]
+	case !hasParts:
+		return s.lifetime.WakeAtExpiry(last)
+	}
+	return nil
 }
 
 func accumulatorBytes(parts []Part) (bytes int) {
