@@ -68,7 +68,8 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	out.Lists = traits.OfSource(sourceOf(j, v)).GetLists()
 	out.ListingInterval = listingInterval(sourceOf(j, v))
 	out.ClosesAtEnd, out.KeepsAtEnd = closesAtEnd(j.Spec, v.Chain), keepsAtEnd(j.Spec)
-	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, HasOwnTimers)
+	flow := resultflow.Of(j.Spec)
+	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return TimersFollowClock(o, flow[o.Uid]) })
 	newest := map[splitKey]int64{}
 	for _, p := range restoredPositions(j, v, st) {
 		if p.MaxTimestampMs != nil {
@@ -242,6 +243,12 @@ func HasOwnTimers(o *holdfastv1.Operator) bool {
 		!slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == DataTimers })
 }
 
+// TimersFollowClock reports whether an operator is a user function whose event-time timers the clock fires in a pause. A function of
+// another program does not learn of the holds before it.
+func TimersFollowClock(o *holdfastv1.Operator, flow *resultflow.Operator) bool {
+	return HasOwnTimers(o) && (flow.TimeWait == 0 || o.Elsewhere != nil)
+}
+
 func hasTimers(o *holdfastv1.Operator) bool {
 	return slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS })
 }
@@ -364,7 +371,7 @@ func ClosesByEventTime(o *holdfastv1.Operator) bool {
 
 // maxIdleLag returns how long a silent split holds back the data time of a job, or 0 if nothing in the job needs data time.
 func maxIdleLag(s *holdfastv1.JobSpec) time.Duration {
-	if s.StrictTime || !slices.ContainsFunc(s.Operators, ClosesByEventTime) && !slices.ContainsFunc(s.Operators, completesPartitions) {
+	if s.StrictTime || !slices.ContainsFunc(s.Operators, needsDataTime) {
 		return 0
 	}
 	var unseen time.Duration // a watched directory is not silent between two listings
@@ -372,6 +379,10 @@ func maxIdleLag(s *holdfastv1.JobSpec) time.Duration {
 		unseen = max(unseen, listingInterval(o.Source))
 	}
 	return cmp.Or(time.Duration(s.MaxIdleLagMs)*time.Millisecond, resultflow.DefaultMaxIdleLag) + unseen
+}
+
+func needsDataTime(o *holdfastv1.Operator) bool {
+	return ClosesByEventTime(o) || o.Hold != nil || completesPartitions(o)
 }
 
 // completesPartitions reports whether an operator is a sink that marks time partitions as complete, as file sinks do with _SUCCESS.

@@ -128,6 +128,7 @@ nav:
       - docs/internals/architecture.md
       - docs/internals/exactly-once.md
       - docs/internals/exchange.md
+      - docs/internals/timing.md
       - docs/internals/simple-mode.md
       - docs/internals/protocol.md
       - docs/internals/model/README.md

@@ -259,7 +259,8 @@ func TestU5_TheLongestWaitPassesAValueOnAndThenItsChange(t *testing.T) {
 func TestU6_WhatAKeyedFunctionMakesOfARevisionIsLate(t *testing.T) {
 	test := holdfasttest.New(t)
 	in := holdfasttest.NewInput[string](test)
-	same := holdfast.Map(holdfast.KeyBy(countsOf(seconds(in)), keyOfCount), "same", holdfast.MapFunc[counted, counted](func(r counted) (counted, error) { return r, nil }))
+	keyed := holdfast.KeyBy(holdfast.WithRevisions(countsOf(seconds(in))), keyOfCount)
+	same := holdfast.Map(keyed, "same", holdfast.MapFunc[counted, counted](func(r counted) (counted, error) { return r, nil }))
 	out := words(test, sumsOf(same, keyOfCount, holdfast.TumblingEventTimeWindows(time.Minute)), "words")
 	in.SendAt(100, "a", "a")
 	test.Quiet(5000)

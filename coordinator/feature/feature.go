@@ -82,6 +82,7 @@ const (
 	SettlesReplaced Feature = 11 // the files of a replaced job are deleted even if that job completed no checkpoint
 
 	NamedDefaults    Feature = 12 // sources and sinks name the release whose defaults they have
+	Holds            Feature = 12 // jobs describe the operators that hold provisional values, and these give a job data time
 	LastingStandIns  Feature = 12 // a part with files in its checkpoint's own directory does not stand in for an absent subtask
 	StateSchemas     Feature = 12 // states describe the fields of their values
 	SinkTrials       Feature = 12 // the trial of a new version lasts until its sinks have published, and a rollback drops refused output

@@ -77,7 +77,7 @@ func dropDefinitions(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepUndefined removes the schemas, the withdrawal settings, or all window and join definitions, from s if the removal makes s
+// KeepUndefined removes the holds, the schemas, the withdrawal settings, or all window and join definitions, from s if the removal makes s
 // equal to the running job's specification. This lets a process that reconnects after a cluster upgrade join its running job,
 // instead of replacing the job with a new version.
 func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
@@ -85,7 +85,7 @@ func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 		return s
 	}
 	earlier := proto.CloneOf(s)
-	for _, drop := range []func(*holdfastv1.JobSpec){dropSchemas, dropWithdrawals, dropDefinitions} {
+	for _, drop := range []func(*holdfastv1.JobSpec){dropHolds, dropSchemas, dropWithdrawals, dropDefinitions} {
 		drop(earlier)
 		if coordinator.SameShape(earlier, running) {
 			return earlier

@@ -52,6 +52,9 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 			}
 		}
 	}
+	if !feature.Holds.EnabledAt(version) {
+		dropHolds(s) // also optional: without them, only jobs with windows or joins have data time
+	}
 	if !feature.StateSchemas.EnabledAt(version) {
 		dropSchemas(s) // also optional: without schemas, versions are compared only by the types of their states
 	}

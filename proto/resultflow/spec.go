@@ -19,7 +19,7 @@ const deadLetterSuffix = "-dead-letters"
 // functions are asynchronous, so more values may seem provisional than are.
 func Of(spec *holdfastv1.JobSpec) map[string]*Operator {
 	settings := Settings{
-		Withdraws:  Withdraws(spec),
+		Withdraws:  true, // results of a job without withdrawals change too
 		TimeWaits:  true,
 		StrictTime: spec.GetStrictTime(),
 		MaxIdleLag: time.Duration(spec.GetMaxIdleLagMs()) * time.Millisecond,

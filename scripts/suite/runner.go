@@ -103,7 +103,7 @@ func (r *runner) stamp(j *job) string {
 func (r *runner) env(g *group) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	env := slices.Clone(g.env)
+	env := append([]string{"HOLDFAST_TEST_INVARIANTS=1"}, g.env...)
 	for _, name := range g.needs {
 		env = append(env, setUps[name].env...)
 		if address := r.addresses[name]; address != "" {

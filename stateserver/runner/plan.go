@@ -187,6 +187,7 @@ func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Ste
 func (b *planner) build() error {
 	b.env.MaxParallel = int(b.plan.GetMaxParallelism())
 	b.env.Withdrawals = b.plan.GetWithdrawals()
+	b.env.Holds = b.plan.GetHolds()
 	to, err := b.letterSink(b.plan.GetDeadLetters(), b.plan.GetDeadLetterRows())
 	if err != nil {
 		return refusal{fmt.Errorf("the plan cannot run: %w", err)}
@@ -292,7 +293,7 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 		out, err := b.source(i, s, step)
 		return []*stream{out}, err
 	case *simplev1.Step_Function:
-		return b.function(i, s, step, arguments)
+		return b.function(i, s, step, b.withHolds(s, step.UID, arguments))
 	case *simplev1.Step_Window:
 		return b.window(i, step, kind.Window, arguments, b.uses[i][1] != nil)
 	case *simplev1.Step_Join:
@@ -302,7 +303,7 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 	case *simplev1.Step_BuiltIn:
 		return b.builtIn(step, kind.BuiltIn, arguments)
 	case *simplev1.Step_Elsewhere:
-		return b.elsewhere(step, kind.Elsewhere, arguments)
+		return b.elsewhere(step, kind.Elsewhere, b.withHolds(s, step.UID, arguments))
 	case *simplev1.Step_KafkaSink, *simplev1.Step_ConnectorSink:
 		return nil, b.sink(step, s, arguments)
 	}
@@ -352,6 +353,9 @@ func (b *planner) argument(inputs []*simplev1.Input) (chain.Input[row], error) {
 		part, err := b.input(in)
 		if err != nil {
 			return nil, err
+		}
+		if in.GetRevisions() {
+			part = part.WithRevisions()
 		}
 		parts = append(parts, part)
 	}

@@ -130,18 +130,36 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 		return nil, errors.New("a final step must have one argument without keys, and its plan must enable withdrawals")
 	}
 	var d durations
-	b.env.NeedsWithdrawals = true
-	return []*stream{b.graph.Final(step, in, provisional.Wait{Longest: d.of("longest_wait_ms", f.GetLongestWaitMs())})}, d.err
+	return []*stream{b.graph.Final(step, in, d.of("longest_wait_ms", f.GetLongestWaitMs()))}, d.err
 }
 
-// keepProvisionalValues marks the inputs of the window step s as `kept` if the records of those inputs may be provisional. The
-// window may store such values, so the values must not be references (rule S20).
-func (b *planner) keepProvisionalValues(s *simplev1.Step, in *keyed) {
-	if !in.Base.MayBeProvisional() {
-		return
+// withHolds returns the arguments of a function, behind holds if the function is keyed or asynchronous.
+func (b *planner) withHolds(s *simplev1.Step, uid string, arguments []chain.Input[row]) []chain.Input[row] {
+	if !b.env.Holds || !slices.ContainsFunc(s.GetInputs(), isKeyed) && s.GetFunction().GetCapacity() == 0 {
+		return arguments
 	}
-	for _, from := range s.GetInputs() {
-		b.uses[from.GetStep()][from.GetOutput()].kept = true
+	held := make([]chain.Input[row], len(arguments))
+	for i, in := range arguments {
+		b.keepProvisionalValues(s, in)
+		held[i] = provisional.BeforeFunction(in, uid, nil)
+	}
+	return held
+}
+
+// keepProvisionalValues marks the inputs of step s as `kept` if their records may be provisional. A window or a hold may store such
+// values, so the values must not be references (rule S20).
+func (b *planner) keepProvisionalValues(s *simplev1.Step, in chain.Input[row]) {
+	if in.DataStream().MayBeProvisional() {
+		b.keepInputs(s)
+	}
+}
+
+func (b *planner) keepInputs(s *simplev1.Step) {
+	for _, in := range s.GetInputs() {
+		b.uses[in.GetStep()][in.GetOutput()].kept = true
+		if from := b.plan.GetSteps()[in.GetStep()]; from.GetWindow().GetAccumulatorType() != "" && s.GetWindow() == nil {
+			b.keepInputs(from) // such a window passes its input values on
+		}
 	}
 }
 

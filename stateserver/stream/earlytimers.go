@@ -46,6 +46,6 @@ func (t *heldTime) noticeEarlyTimers(split uint32, newest int64) {
 	}
 	shown := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
 	t.x.notify(t.early.source, "timers-before-records", fmt.Sprintf("a record of %s came in order after a silence in which the watermark had moved to %s. "+
-		"Timers of event time up to then have fired without it, and what they have emitted is not withdrawn, not even by final(). "+
-		"To let only records fire timers, use strict time (pipeline.strict-time)", shown(newest), shown(t.told.Time)))
+		"Timers of event time up to then have fired without it, and what they have emitted is not withdrawn. "+
+		"To let only records fire timers, put final() before the function, or use strict time (pipeline.strict-time)", shown(newest), shown(t.told.Time)))
 }

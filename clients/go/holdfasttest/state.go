@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // state holds the program's state as nodes would store it. Unlike a node, it never splits large lists and maps into parts.
@@ -21,8 +22,7 @@ type state struct {
 	values      map[uint32]map[string][]byte
 	// timers maps the id of each timer state to its time domain.
 	timers map[uint32]holdfast.TimeDomain
-	// lags maps the id of each data-time timer state to a lag: how far the data time of the operator that owns the state trails the
-	// test's data time.
+	// lags has the states of timers that wait for data time, and says how far their operator trails it.
 	lags map[uint32]int64
 }
 
@@ -32,6 +32,7 @@ const dataTime = holdfast.ProcessingTime + 1
 func newState(spec *holdfastv1.JobSpec) *state {
 	s := &state{descriptors: map[uint32]*holdfastv1.StateDescriptor{}, values: map[uint32]map[string][]byte{}, timers: map[uint32]holdfast.TimeDomain{}}
 	s.lags = map[uint32]int64{}
+	flow := resultflow.Of(spec)
 	for _, o := range spec.GetOperators() {
 		for _, d := range o.GetStates() {
 			if d.GetOnlyIfRestored() { // there is no earlier version of the program to restore it from
@@ -46,21 +47,16 @@ func newState(spec *holdfastv1.JobSpec) *state {
 				case "$processing-time":
 					s.timers[id] = holdfast.ProcessingTime
 				case "$data-time":
-					s.timers[id], s.lags[id] = dataTime, lagOf(o)
+					s.timers[id], s.lags[id] = dataTime, flow[o.GetUid()].Lag
+				default:
+					if f := flow[o.GetUid()]; f.TimeWait > 0 && f.Role == resultflow.Opaque {
+						s.lags[id] = f.Lag
+					}
 				}
 			}
 		}
 	}
 	return s
-}
-
-// lagOf returns how far an operator's data time trails the test's. The lag of a Final operator cannot be computed from the job's
-// specification, so the test does not wait for that operator's timers. Those timers all fire when the watermark advances.
-func lagOf(o *holdfastv1.Operator) int64 {
-	if o.GetDefinition() == nil {
-		return math.MaxInt64
-	}
-	return int64(o.GetDefinition().GetDataTimeLagMs())
 }
 
 func (s *state) apply(f *holdfastv1.Flush, now int64) error {
@@ -145,8 +141,8 @@ func (s *state) answerDue(sec *holdfastv1.KeySection, now int64) *holdfastv1.Tim
 func (s *state) due(watermark, data, now int64) bool {
 	for id, domain := range s.timers {
 		until := map[holdfast.TimeDomain]int64{holdfast.EventTime: watermark, holdfast.ProcessingTime: now, dataTime: data}[domain]
-		if lag := s.lags[id]; lag > 0 && until < math.MaxInt64 {
-			until = max(until, math.MinInt64+1+lag) - lag
+		if lag, waits := s.lags[id]; waits && until < math.MaxInt64 {
+			until = max(min(until, data), math.MinInt64+1+lag) - lag
 		}
 		for stored := range s.values[id] {
 			if timerOf(stored).time <= until {

@@ -45,8 +45,8 @@ type distinct struct {
 	// `runs` holds the final records, and `inputs` holds the provisional ones.
 	runs   runs
 	inputs *provisional.Inputs
-	// `emitted` holds a hash of each result that is not final yet, keyed by timeKey. A duplicate that changes no result therefore
-	// emits nothing.
+	// `emitted` holds, by timeKey, a hash of each result that is not final yet, and when it was emitted by the clock. A duplicate that
+	// changes no result therefore emits nothing.
 	emitted *state.Map[[]byte, []byte]
 	results *provisional.Results
 }
@@ -72,6 +72,15 @@ func (d *distinct) take(row rounds.Row) error {
 		return err
 	}
 	at := d.op.Task.Timestamp()
+	switch fixed, found, err := d.firstIrrevocable(at); {
+	case err != nil:
+		return err
+	case found && fixed == at && !provisional.MarkOf(d.op).IsRevision():
+		return nil
+	case found:
+		provisional.Late(d.op, "", "runs", row)
+		return nil
+	}
 	a, err := d.inputs.Admit(at)
 	if err != nil || a.Outdated {
 		return err
@@ -96,6 +105,53 @@ func (d *distinct) take(row rounds.Row) error {
 		}
 	}
 	return d.changed(at)
+}
+
+// hashBytes is the size of a hash in `emitted`. Release 0.3.0 stored no time after it.
+const hashBytes = 16
+
+// firstIrrevocable returns the timestamp of the result that a record of the time `at` could replace, if that result cannot be taken back.
+func (d *distinct) firstIrrevocable(at int64) (fixed int64, found bool, err error) {
+	if at > d.op.Time.Watermark {
+		return 0, false, nil
+	}
+	emitted, err := d.emitted.Whole()
+	if err != nil {
+		return 0, false, err
+	}
+	c := emitted.MapSeek(timeKey(at))
+	if !c.Valid() || timeOfKey(c.Key()) >= window.Later(at, d.ttl) {
+		return 0, false, nil
+	}
+	return timeOfKey(c.Key()), d.isIrrevocable(c.Value()), nil
+}
+
+// isIrrevocable reports whether the result with the given entry in `emitted` cannot be taken back.
+func (d *distinct) isIrrevocable(entry []byte) bool {
+	emittedAt := d.op.Runtime.ProcessingTime()
+	if len(entry) > hashBytes {
+		emittedAt = timeOfKey(entry[hashBytes:])
+	}
+	return d.results.IsIrrevocable(emittedAt)
+}
+
+// takeBack updates the results after inputs of one timestamp have been withdrawn. If their result is irrevocable, they count as final
+// instead, so that none of their duplicates is emitted.
+func (d *distinct) takeBack(inputs []provisional.Input) error {
+	at := inputs[0].Time
+	fixed, found, err := d.firstIrrevocable(at)
+	if err != nil {
+		return err
+	}
+	if !found || fixed != at {
+		return d.changed(at)
+	}
+	for _, in := range inputs {
+		if err := d.addFinal(at, in.Data); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // isLate reports whether it is too late to decide if a record is a duplicate: either the earlier runs may have expired, or the
@@ -242,16 +298,16 @@ func (d *distinct) update(at int64, revision, final bool) error {
 	case !emitted && at > d.op.Time.Watermark:
 		return d.setTimer(provisional.ResultTimer, slot.EventTime, at)
 	}
-	var hash []byte
+	var entry []byte
 	if emitted || !final {
-		sum := sha256.Sum256(record)
-		hash = sum[:16]
+		hash := sha256.Sum256(record)
+		entry = append(hash[:hashBytes], timeKey(d.op.Runtime.ProcessingTime())...)
 	}
-	if err := d.remember(at, hash, record == nil, final); err != nil {
+	if emitted && bytes.HasPrefix(before, entry[:hashBytes]) {
+		return d.remember(at, bytes.Clone(before), false, final)
+	}
+	if err := d.remember(at, entry, record == nil, final); err != nil {
 		return err
-	}
-	if emitted && bytes.Equal(before, hash) {
-		return nil
 	}
 	if emitted {
 		d.results.Withdraw(stamp.Place{at}, at)
@@ -262,16 +318,16 @@ func (d *distinct) update(at int64, revision, final bool) error {
 	return d.emitResult(at, bytes.Clone(record), revision || emitted)
 }
 
-// `remember` records the hash of a provisional result in `emitted`, so that later updates can tell whether the result has changed.
+// `remember` records a provisional result in `emitted`, so that later updates can tell whether the result has changed.
 // The entry is removed once the result is withdrawn or final.
-func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error {
+func (d *distinct) remember(at int64, entry []byte, withdrawn, final bool) error {
 	if !withdrawn && !final {
 		if err := d.setTimer(provisional.ResultTimer, slot.DataTime, at); err != nil {
 			return err
 		}
-		return d.emitted.Put(timeKey(at), hash)
+		return d.emitted.Put(timeKey(at), entry)
 	}
-	if hash != nil {
+	if entry != nil {
 		if err := d.emitted.Remove(timeKey(at)); err != nil {
 			return err
 		}
@@ -325,7 +381,7 @@ func (d *distinct) onTimer(f chain.Firing) error {
 	}
 	switch at := timer.Time; {
 	case len(withdrawn) > 0:
-		return d.changed(withdrawn[0].Time)
+		return d.takeBack(withdrawn)
 	case timer.Kind == provisional.ExpiryTimer:
 		return d.expire(at)
 	case timer.Kind == provisional.ResultTimer:

@@ -65,6 +65,7 @@ func (e *Edge) keyed() bool {
 // AddInput connects a stream to an operator. Each part of the stream becomes one input.
 func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 	parts, by := s.DataStream().Parts, s.Keying()
+	n.wantsRevisions = n.wantsRevisions || s.DataStream().HasRevisions()
 	if len(parts) > 1 {
 		open = OpenOnce(n, open)
 	}

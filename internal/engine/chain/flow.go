@@ -39,7 +39,7 @@ func (g *Graph) planFlow(n *Node) {
 			n.Flow.Follows = &g.Nodes[i].Flow
 		}
 	}
-	n.Flow.Plan(resultflow.Settings{Withdraws: g.Withdrawals, StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag})
+	n.Flow.Plan(resultflow.Settings{Withdraws: g.Withdrawals, TimeWaits: g.Holds, StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag})
 }
 
 // planWithdrawals plans the flow of an operator, and completes the settings that follow from it.
@@ -101,12 +101,16 @@ func (s *Stream[T]) MayBeProvisional() bool {
 	return g.Withdrawals && slices.ContainsFunc(s.Parts, func(p Part[T]) bool { return p.out.Node.Flow.EmitsProvisional(p.out.side) })
 }
 
+// HasEarlyResults reports whether any window emits early results.
+func (g *Graph) HasEarlyResults() bool {
+	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Definition().GetEarlyResultsMs() > 0 })
+}
+
 // ProvisionalNotice returns a warning about the first operator that can get provisional results and cannot take them back, or "". In
 // strict time only lateness and early results make results provisional.
 func (g *Graph) ProvisionalNotice() string {
-	early := slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Definition().GetEarlyResultsMs() > 0 })
 	for _, n := range g.Nodes {
-		if !n.Flow.SeesEachVersion() || n.Sink != nil || g.StrictTime && n.Flow.Lag == 0 && !early {
+		if !n.Flow.SeesEachVersion() || n.Sink != nil || n.wantsRevisions || g.StrictTime && n.Flow.Lag == 0 && !g.HasEarlyResults() {
 			continue
 		}
 		return fmt.Sprintf("operator %q gets results of a window or a join that may be revised later, and sees each version as a new value. "+

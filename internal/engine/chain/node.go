@@ -49,6 +49,8 @@ type Node struct {
 	// Opaque is set for a function without keys that does not pass on withdrawals, because it has state or is asynchronous.
 	Opaque bool
 
+	// wantsRevisions is set if the program has asked for revisions on an input.
+	wantsRevisions bool
 	// `sides` holds the side outputs that have been requested, by ID.
 	sides map[string]any
 	// Flow says which provisional results reach the operator, and what its consumers need. It is set when the job is planned.

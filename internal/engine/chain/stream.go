@@ -29,6 +29,8 @@ type Part[T any] struct {
 	out          *Output[T]
 	partitioning holdfastv1.Partitioning
 	partition    func(v T, subtasks int) int
+	// revisions is set if the consumers want each version of a provisional result.
+	revisions bool
 }
 
 // StreamOf returns a stream for a new output of an operator.
@@ -142,9 +144,33 @@ func Union[T any](first *Stream[T], more ...*Stream[T]) *Stream[T] {
 func Partitioned[T any](s *Stream[T], by holdfastv1.Partitioning, partition func(T, int) int) *Stream[T] {
 	p := &Stream[T]{Graph: s.Graph}
 	for _, of := range s.Parts {
-		p.Parts = append(p.Parts, Part[T]{of.out, by, partition})
+		p.Parts = append(p.Parts, Part[T]{of.out, by, partition, of.revisions})
 	}
 	return p
+}
+
+// ReplaceParts returns the union of what `replace` makes of each part of the stream. Each part keeps its partitioning.
+func (s *Stream[T]) ReplaceParts(replace func(part *Stream[T]) *Stream[T]) *Stream[T] {
+	all := &Stream[T]{Graph: s.Graph}
+	for _, p := range s.Parts {
+		p.out = replace(&Stream[T]{Graph: s.Graph, Parts: []Part[T]{p}}).Out()
+		all.Parts = append(all.Parts, p)
+	}
+	return all
+}
+
+// WithRevisions returns the stream for consumers that want each version of a provisional result.
+func (s *Stream[T]) WithRevisions() *Stream[T] {
+	marked := &Stream[T]{Graph: s.Graph, Node: s.Node, Parts: slices.Clone(s.Parts)}
+	for i := range marked.Parts {
+		marked.Parts[i].revisions = true
+	}
+	return marked
+}
+
+// HasRevisions reports whether the stream comes from WithRevisions, directly or through stateless functions.
+func (s *Stream[T]) HasRevisions() bool {
+	return slices.ContainsFunc(s.Parts, func(p Part[T]) bool { return p.revisions || p.out.Node.wantsRevisions && !p.out.Node.Keyed() })
 }
 
 // Out returns the output of the operator that produces the stream. The stream must not be a union.

@@ -50,6 +50,9 @@ func (b *Builder) AddTiming(op *Operator) *Timing {
 	t.Timed = slot.Timed{Order: op.Node.Order, WaitsForTable: op.WaitsForTable, EndsWithWatermark: op.Node.hold() != nil, Held: op.Held, Lag: op.Lag}
 	op.Time = t
 	b.Runtime.AddTimed(&t.Timed)
+	if flow := &op.Node.Flow; flow.TimeWait > 0 && !op.BuiltIn {
+		t.WaitForData(flow.Lag, flow.TimeWait)
+	}
 	return t
 }
 

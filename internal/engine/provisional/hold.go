@@ -1,61 +1,37 @@
 package provisional
 
 import (
-	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/internal/stamp"
 	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
-// Wait says how long an operator holds provisional values.
-type Wait struct {
-	// Longest is the maximum wait in wall-clock time. If it is 0, there is no limit.
-	Longest time.Duration
-	// ForSink is set if the operator precedes an append-only sink. The longest wait is then the job's max-idle-lag, and requested
-	// results pass through immediately.
-	ForSink bool
-}
-
-// Final adds an operator that emits each value once, when the value can no longer be withdrawn (rule U5). `codec` returns the codec
-// with which the operator stores provisional values.
-func Final[T any](s *chain.Stream[T], uid string, wait Wait, codec func(*chain.Operator) (statecodec.Codec[T], error)) *chain.Stream[T] {
-	if wait.Longest < 0 || wait.Longest%time.Millisecond != 0 {
-		s.Graph.Problem(fmt.Errorf("the longest wait of operator %q must be whole milliseconds and not negative, got %s", uid, wait.Longest))
-	}
-	by := &chain.Keying[T]{Partitioning: holdfastv1.Partitioning_PARTITIONING_HASH, KeyType: "bytes", ByOrigin: true}
-	fn := &holding[T]{graph: s.Graph, wait: wait, newCodec: codec}
-	out := chain.Operate(&chain.KeyedStream[[]byte, T]{Base: s, By: by}, uid, "Final", fn, func(h *holding[T], emit chain.Emitter[T], here chain.Place) chain.Handler[T] {
-		h.emit, h.here = emit, here
-		return chain.Handler[T]{Value: h.take, Timer: h.onTimer}
-	})
-	out.Node.BuiltIn = &chain.BuiltIn{Hold: &holdfastv1.Hold{LongestWaitMs: uint64(wait.Longest.Milliseconds()), Implicit: wait.ForSink}}
-	out.Node.Ends = true
-	out.Out().Serializer = s.Out().Serializer
-	return out
-}
-
 // Flags in the first byte of a held value.
 const (
-	// passedOn marks a value that was emitted because its maximum wait expired. No data follows this flag.
+	// passedOn marks a value that was emitted before it was final. No data follows this flag.
 	passedOn = 1
-	// `revises` is set if an earlier version of the value was emitted.
+	// revises is set if an earlier version of the value was emitted.
 	revises = 2
 )
 
-// `holding` implements the operator that Final adds.
-type holding[T any] struct {
-	graph    *chain.Graph
-	wait     Wait
+// Hold is an operator that keeps provisional values until they are final, and drops those that are withdrawn.
+type Hold[T any] struct {
+	consumer consumer
+	// inOrder is set if the operator has the keys of its consumer, and keeps each key's values in the order of time. Otherwise it stores
+	// values by their origins.
+	inOrder  bool
 	newCodec func(*chain.Operator) (statecodec.Codec[T], error)
+	// unmark removes the revision mark from a value whose earlier versions the consumer has not seen. It may be nil.
+	unmark func(*T)
 
 	op     *chain.Operator
-	time   *chain.TimerService
 	codec  statecodec.Codec[T]
 	inputs *Inputs
 	emit   chain.Emitter[T]
@@ -63,12 +39,9 @@ type holding[T any] struct {
 }
 
 // Open declares the state.
-func (h *holding[T]) Open(op *chain.Operator) (err error) {
-	h.op, h.time = op, op.Timers()
+func (h *Hold[T]) Open(op *chain.Operator) (err error) {
+	h.op = op
 	UseDataTime(op)
-	if h.wait.ForSink {
-		h.wait.Longest = cmp.Or(h.graph.MaxIdleLag, resultflow.DefaultMaxIdleLag)
-	}
 	if h.codec, err = h.newCodec(op); err != nil {
 		return err
 	}
@@ -76,55 +49,128 @@ func (h *holding[T]) Open(op *chain.Operator) (err error) {
 	return err
 }
 
-func (h *holding[T]) take(v T) error {
-	label := h.op.Task.Label()
-	s := label.GetStamp()
-	if s == nil || s.Requested && h.wait.ForSink {
+func (h *Hold[T]) take(v T) error {
+	switch s := h.op.Task.Label().GetStamp(); {
+	case s == nil && h.inOrder:
+		return h.takeFinal(v)
+	case s == nil:
 		return h.emit(v)
+	case h.isRequested(s):
+		return h.takeRequested(v)
+	case h.inOrder:
+		return h.takeProvisional(v)
+	default:
+		defer func() { h.op.Current = nil }()
+		h.here.Enter()
+		if err := h.op.Use(chain.OriginKey(s)); err != nil {
+			return err
+		}
+		return h.takeProvisional(v)
 	}
+}
+
+// isRequested reports whether a provisional value passes at once, because the program has asked for early results or lateness. In strict
+// time nothing else makes a result change.
+func (h *Hold[T]) isRequested(s *stamp.Stamp) bool {
+	return h.consumer != anyConsumer && s.Requested || h.consumer.isOperator() && h.op.Runtime.StrictTime()
+}
+
+func (h *Hold[T]) takeRequested(v T) error {
+	at := h.op.Task.Timestamp()
+	if h.inOrder {
+		if err := h.endWaitsBefore(at); err != nil {
+			return err
+		}
+	}
+	if h.consumer == countWindow { // it would take a revision for a late record
+		return h.passOn(v, at, 0)
+	}
+	return h.emit(v)
+}
+
+// takeFinal passes a final value on, unless it would overtake a held value of its key.
+func (h *Hold[T]) takeFinal(v T) error {
 	h.here.Enter()
-	defer func() { h.op.Current = nil }()
-	if err := h.op.Use(chain.OriginKey(s)); err != nil {
+	at := h.op.Task.Timestamp()
+	previous, err := h.inputs.lastThrough(at)
+	if err != nil {
 		return err
 	}
-	at := h.time.Timestamp()
+	if previous == nil || previous.Data[0] == passedOn {
+		return h.emit(v)
+	}
+	return h.store(h.inputs.admitFinal(at), h.flagsOfLabel(), v)
+}
+
+func (h *Hold[T]) takeProvisional(v T) error {
+	h.here.Enter()
+	at := h.op.Task.Timestamp()
 	a, err := h.inputs.Admit(at)
 	if err != nil || a.Outdated {
 		return err
 	}
 	var flags byte
-	if a.Late || slices.ContainsFunc(a.Replaced, func(in Input) bool { return in.Data[0] != 0 }) {
+	if a.Late || slices.ContainsFunc(a.Replaced, wasEmitted) {
 		flags = revises
 		h.noticeChange(at)
 	}
-	if a.Provisional {
-		if held, err := h.hold(&a, flags, v); held || err != nil {
+	if !a.Provisional {
+		return h.passOn(v, at, flags)
+	}
+	return h.store(&a, flags, v)
+}
+
+// wasEmitted reports whether the consumer has got some version of a held value.
+func wasEmitted(in Input) bool { return in.Data[0] != 0 }
+
+// store holds a value, or passes it on if it cannot be stored.
+func (h *Hold[T]) store(a *Admission, flags byte, v T) error {
+	at, kept := a.input.Time, false
+	data, err := h.codec.Encode([]byte{flags}, v)
+	switch {
+	case err == nil:
+		if kept, err = h.inputs.Keep(a, data); err != nil {
+			return err
+		}
+	case h.consumer.isOperator(): // the program has not asked for its values to be stored
+		h.op.Runtime.Notice(h.op.UID, "cannot-hold", fmt.Sprintf("a result cannot wait until it is final, so the next operator gets each of its versions: %v", err))
+		flags = h.flagsOfLabel()
+	default:
+		return fmt.Errorf("store a provisional value: %w", err)
+	}
+	if kept {
+		return h.beginWait(at)
+	}
+	if h.inOrder {
+		if err := h.endWaitsBefore(at); err != nil {
 			return err
 		}
 	}
 	return h.passOn(v, at, flags)
 }
 
-// `hold` stores a value, and reports whether there was room.
-func (h *holding[T]) hold(a *Admission, flags byte, v T) (bool, error) {
-	data, err := h.codec.Encode([]byte{flags}, v)
-	if err != nil {
-		return false, fmt.Errorf("store a provisional value: %w", err)
+func (h *Hold[T]) flagsOfLabel() byte {
+	if MarkOf(h.op).IsRevision() {
+		return revises
 	}
-	kept, err := h.inputs.Keep(a, data)
-	if !kept || err != nil {
-		return kept, err
-	}
-	if h.wait.Longest == 0 {
-		h.noticeWait(a.input.Time)
-		return true, nil
-	}
-	longest, now := h.wait.Longest.Milliseconds(), h.time.CurrentProcessingTime()
-	now -= now % (longest/100 + 1) // round down, so that values share timers
-	return true, Timer{Kind: waitTimer, Domain: slot.ProcessingTime, Time: now + longest}.About(a.input.Time).Set(h.op)
+	return 0
 }
 
-func (h *holding[T]) passOn(v T, at int64, flags byte) error {
+func (h *Hold[T]) beginWait(at int64) error {
+	h.noticeWait(at)
+	longest := h.op.Node.Flow.LongestWait
+	if longest == resultflow.Forever {
+		return nil
+	}
+	now := h.op.Runtime.ProcessingTime()
+	now -= now % waitPrecision(longest)
+	return Timer{Kind: waitTimer, Domain: slot.ProcessingTime, Time: now + longest}.About(at).Set(h.op)
+}
+
+// waitPrecision returns by how much a wait may be shorter, so that values share timers.
+func waitPrecision(longest int64) int64 { return longest/100 + 1 }
+
+func (h *Hold[T]) passOn(v T, at int64, flags byte) error {
 	var mark Mark
 	if flags&revises != 0 {
 		mark = RevisionMark
@@ -132,7 +178,7 @@ func (h *holding[T]) passOn(v T, at int64, flags byte) error {
 	return h.op.Task.Send(mark.Envelope(at), func() error { return h.emit(v) })
 }
 
-func (h *holding[T]) onTimer(f chain.Firing) error {
+func (h *Hold[T]) onTimer(f chain.Firing) error {
 	h.here.Enter()
 	timer, err := ParseTimer(f.Timer)
 	if err != nil {
@@ -142,24 +188,42 @@ func (h *holding[T]) onTimer(f chain.Firing) error {
 	if err != nil {
 		return err
 	}
-	for _, in := range withdrawn {
-		if in.Data[0] != 0 {
-			h.noticeChange(in.Time)
-		}
+	if slices.ContainsFunc(withdrawn, wasEmitted) {
+		h.noticeChange(withdrawn[0].Time)
 	}
-	if err := h.release(final); err != nil {
+	if err := h.release(final); err != nil || timer.Kind != waitTimer {
 		return err
 	}
-	if timer.Kind == waitTimer {
-		return h.endWait(timer.Subject)
+	if h.inOrder {
+		if err := h.endWaitsBefore(timer.Subject); err != nil {
+			return err
+		}
 	}
-	return nil
+	return h.endWaits(timer.Subject, timer.Subject)
 }
 
-// endWait emits the held values of one timestamp, even though they are still provisional. The state records that those values were
-// emitted.
-func (h *holding[T]) endWait(at int64) error {
-	held, err := h.inputs.Between(at, at)
+// endWaitsBefore emits the key's values that would otherwise be overtaken by one with the given timestamp.
+func (h *Hold[T]) endWaitsBefore(at int64) error {
+	from := at
+	for from > math.MinInt64 {
+		previous, err := h.inputs.lastThrough(from - 1)
+		if err != nil {
+			return err
+		}
+		if previous == nil || previous.Data[0] == passedOn {
+			break
+		}
+		from = previous.Time
+	}
+	if from == at {
+		return nil
+	}
+	return h.endWaits(from, at-1)
+}
+
+// endWaits emits the held values in a range of time, even though they are still provisional. The state records that they were emitted.
+func (h *Hold[T]) endWaits(from, to int64) error {
+	held, err := h.inputs.Between(from, to)
 	if err != nil {
 		return err
 	}
@@ -171,8 +235,8 @@ func (h *holding[T]) endWait(at int64) error {
 	return h.release(held)
 }
 
-// `release` emits held values. Each value is a unit that can fail separately.
-func (h *holding[T]) release(held []Input) error {
+// release emits held values. Each value is a unit that can fail separately.
+func (h *Hold[T]) release(held []Input) error {
 	for _, in := range held {
 		if in.Data[0] == passedOn {
 			continue
@@ -181,6 +245,9 @@ func (h *holding[T]) release(held []Input) error {
 		v, err := h.codec.Decode(in.Data[1:])
 		if err != nil {
 			return fmt.Errorf("read a provisional value: %w", err)
+		}
+		if h.unmark != nil && !wasEmitted(in) {
+			h.unmark(&v)
 		}
 		_, err = h.op.RunUnit(func() error { return h.passOn(v, in.Time, in.Data[0]) }, func() (string, string, chain.Letter) {
 			return "result", "a result of " + slot.ShownTime(in.Time), chain.Letter{"result": letterValue(v)}
@@ -199,22 +266,30 @@ func letterValue(v any) any {
 	return v
 }
 
-// noticeWait warns the user the first time that a result has to wait because the result's window was closed by the clock and not by
-// the data.
-func (h *holding[T]) noticeWait(at int64) {
+// noticeWait tells the user the first time that a result has to wait because its window was closed by the clock and not by the data.
+func (h *Hold[T]) noticeWait(at int64) {
 	const kind = "final-waits"
-	if h.op.Task.Label().GetStamp().Requested || h.op.Runtime.StrictTime() || h.op.Runtime.Noticed(h.op.UID, kind) {
-		return
+	rt, longest := h.op.Runtime, h.op.Node.Flow.LongestWait
+	switch {
+	case MarkOf(h.op)&requestedMark != 0 || rt.StrictTime() || rt.Noticed(h.op.UID, kind):
+	case h.consumer.isOperator():
+		rt.Notice(h.op.UID, kind, fmt.Sprintf("the input or one of its partitions is silent, so a result of %s may still change. The next operator "+
+			"cannot take it back, and gets it when newer records show that it is complete, or after %s (pipeline.max-idle-lag). "+
+			"To get each version at once, ask for the stream with revisions", slot.ShownTime(at), time.Duration(longest)*time.Millisecond))
+	case longest == resultflow.Forever:
+		rt.Notice(h.op.UID, kind, fmt.Sprintf("the input has paused, and final() holds a result of %s until newer records show that it is complete. "+
+			"If the input stops, the last results wait for ever. To pass them on, give final() a longest wait", slot.ShownTime(at)))
 	}
-	h.op.Runtime.Notice(h.op.UID, kind, fmt.Sprintf("the input has paused, and final() holds a result of %s until newer records show that it is complete. "+
-		"If the input stops, the last results wait for ever. To pass them on, give final() a longest wait", slot.ShownTime(at)))
 }
 
-func (h *holding[T]) noticeChange(at int64) {
-	remedy := "To wait longer, raise or remove the longest wait of final()"
-	if h.wait.ForSink {
-		remedy = "To wait longer, raise pipeline.max-idle-lag, or put final() before the sink"
+func (h *Hold[T]) noticeChange(at int64) {
+	remedy := "raise pipeline.max-idle-lag, or put final() before the next operator"
+	switch h.consumer {
+	case anyConsumer:
+		remedy = "raise or remove the longest wait of final()"
+	case appendingSink:
+		remedy = "raise pipeline.max-idle-lag, or put final() before the sink"
 	}
-	h.op.Runtime.Notice(h.op.UID, "changed-after-wait", fmt.Sprintf("a result of %s changed after it had been passed on, so the output has its earlier version too. %s",
-		slot.ShownTime(at), remedy))
+	h.op.Runtime.Notice(h.op.UID, "changed-after-wait", fmt.Sprintf("a result of %s changed after it had been passed on, so the output has its earlier "+
+		"version too. To wait longer, %s", slot.ShownTime(at), remedy))
 }

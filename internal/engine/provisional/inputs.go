@@ -137,6 +137,13 @@ func (p *Inputs) Admit(at int64) (a Admission, err error) {
 	return a, err
 }
 
+// admitFinal lets a final value be stored after the provisional inputs of its timestamp, under an origin that nobody withdraws.
+func (p *Inputs) admitFinal(at int64) *Admission {
+	origin := lastOrigin
+	binary.BigEndian.PutUint64(origin[8:], p.op.Runtime.NextNumber())
+	return &Admission{input: Input{Time: at, Origin: origin, count: 1}}
+}
+
 // Keep stores a provisional value that has been admitted. If the state has no room, Keep returns false, and the value counts as
 // final.
 func (p *Inputs) Keep(a *Admission, data []byte) (kept bool, err error) {
@@ -288,6 +295,30 @@ func (p *Inputs) FirstTime(from, to int64) (at int64, found bool, err error) {
 		return 0, false, err
 	}
 	return timeOf(keys[0]), true, nil
+}
+
+// lastThrough returns the last input at or before the given time, or nil.
+func (p *Inputs) lastThrough(at int64) (*Input, error) {
+	if p.index == nil {
+		return nil, nil
+	}
+	if empty, err := p.index.isEmpty(); empty || err != nil {
+		return nil, err
+	}
+	e, err := p.values.Whole()
+	if err != nil {
+		return nil, err
+	}
+	after := Input{Time: at, Origin: lastOrigin, number: math.MaxUint32}
+	c := e.MapSeek(after.key()).Previous()
+	if !c.Valid() || bytes.Equal(c.Key(), overflowKey) {
+		return nil, nil
+	}
+	inputs, err := p.read([]string{string(c.Key())})
+	if err != nil {
+		return nil, err
+	}
+	return &inputs[0], nil
 }
 
 // Times returns the timestamps that have inputs, in order.

@@ -77,6 +77,13 @@ func UseDataTime(op *chain.Operator) {
 // CanWithdraw reports whether any consumer takes withdrawals. If not, an operator need not work out what to withdraw.
 func (r *Results) CanWithdraw() bool { return r.stamps }
 
+// IsIrrevocable reports whether a consumer that cannot take anything back may have a result that was emitted at the given time of the
+// clock.
+func (r *Results) IsIrrevocable(emittedAt int64) bool {
+	revocable := r.op.Node.Flow.Revocable
+	return revocable == 0 || r.op.Runtime.ProcessingTime()-emittedAt >= revocable-waitPrecision(revocable)
+}
+
 // MayChange reports whether a first result with timestamp `at` gets a stamp, because the operator may still change that result.
 func (r *Results) MayChange(at int64) bool {
 	return r.stamps && later(at, r.ownLag) > r.op.Time.FinalThrough
@@ -121,7 +128,7 @@ func (r *Results) labelOf(result *Result) *slot.Label {
 	switch {
 	case r.canStamp(result.Time) && r.isProvisional(result):
 		s := r.nextStamp(result.Place)
-		s.Requested = result.Reason == Early || r.op.Node.Flow.HasEventWindows() && result.Time <= r.op.Time.DataTime
+		s.Requested = r.isRequested(result)
 		return &slot.Label{Stamp: &s, Revision: result.Revision}
 	case !result.Revision:
 		return slot.Plain
@@ -138,6 +145,13 @@ func (r *Results) isProvisional(result *Result) bool {
 		return result.Revision || r.MayChange(result.Time)
 	}
 	return result.Reason != Certain
+}
+
+// isRequested reports whether a result is provisional only because the program has asked for early results or lateness.
+func (r *Results) isRequested(result *Result) bool {
+	d := r.op.Node.Definition()
+	asked := d.GetAllowedLatenessMs() > 0 || d.GetEarlyResultsMs() > 0
+	return result.Reason == Early || asked && result.Time <= r.op.Time.DataTime
 }
 
 func (r *Results) canStamp(at int64) bool { return r.stamps && at > r.unstampedThrough }

@@ -1,11 +1,11 @@
 package rounds
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/edgecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
-	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -143,20 +142,15 @@ func (g *Graph) assign(n *chain.Node) {
 	src.Source.Assigns = n
 }
 
-// Final adds an operator that holds provisional rows until they are final.
-func (g *Graph) Final(step Step, in *chain.Stream[Row], wait provisional.Wait) *chain.Stream[Row] {
-	return g.Settle(step, provisional.Final(in, step.UID, wait, func(*chain.Operator) (statecodec.Codec[Row], error) {
-		return statecodec.Codec[Row]{
-			Encode: Rows{}.Serialize,
-			Decode: func(b []byte) (Row, error) { return Rows{}.Deserialize(bytes.Clone(b)) },
-		}, nil
-	}))
+// Final adds an operator that holds provisional rows until they are final, or for longestWait unless that is 0.
+func (g *Graph) Final(step Step, in *chain.Stream[Row], longestWait time.Duration) *chain.Stream[Row] {
+	return g.Settle(step, provisional.Final(in, step.UID, longestWait, provisional.CodecOf(in)))
 }
 
 // Sink adds a sink.
 func (g *Graph) Sink(step Step, in *chain.Stream[Row], to sink.Sink, serialize func(Row, *sink.Record) error) {
-	if provisional.NeedsFinal(in, to) {
-		in = g.Final(Step{UID: provisional.FinalUID(step.UID), Parallelism: step.Parallelism}, in, provisional.Wait{ForSink: true})
+	if provisional.SinkNeedsHold(in, to) {
+		in = g.Settle(Step{Parallelism: step.Parallelism}, provisional.BeforeSink(in, step.UID))
 	}
 	chain.SinkTo(in, step.UID, to, serialize)
 	g.settleNode(step, g.graph.Nodes[len(g.graph.Nodes)-1])

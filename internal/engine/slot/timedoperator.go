@@ -50,6 +50,8 @@ type Timed struct {
 	Watermark, DataTime int64
 	// Lag is how far the operator's data time trails the subtask's data time, because results upstream may still change (rule U1).
 	Lag int64
+	// dataWait is nil unless the watermark waits for data time.
+	dataWait *dataWait
 	// Passed is the data time up to which all timers have fired.
 	Passed int64
 	// FinalThrough normally equals data time. While data time catches up, FinalThrough does not move, so that new results do not
@@ -87,8 +89,8 @@ func (o *Timed) UseTimers(operatorUID string) error {
 	return nil
 }
 
-// SetTimer sets or deletes a timer. It is called from user code. Data-time timers may be set only while data time is behind the
-// watermark.
+// SetTimer sets or deletes a timer. It is called from user code. A job without withdrawals may set data-time timers only while data
+// time is behind the watermark.
 func (o *Timed) SetTimer(domain Domain, timer workingcopy.Timer, set bool) {
 	a, timers := o.rt.a, o.timers[domain]
 	timers.Set(timer, set)
@@ -117,9 +119,13 @@ func (o *Timed) SetDueTimer(timer workingcopy.Timer) {
 
 // `reach` advances the operator's times to the watermark w, and reports whether the operator's event timers may fire.
 func (o *Timed) reach(w *holdfastv1.Watermark) bool {
-	assign, rises := o.rt.a.assign, w.GetTimeMs() > o.Watermark
+	watermark := w.GetTimeMs()
+	if o.dataWait != nil {
+		watermark = o.dataWait.watermarkOf(w, o.rt.ProcessingTime())
+	}
+	assign, rises := o.rt.a.assign, watermark > o.Watermark
 	lagged := o.DataTime < o.Watermark || o.Watermark == math.MinInt64 && assign.GetRestoredCheckpointId() != 0
-	o.Watermark = w.GetTimeMs()
+	o.Watermark = watermark
 	o.DataTime = max(o.DataTime, o.dataTimeOf(w))
 	if !lagged {
 		o.FinalThrough = o.DataTime
@@ -145,13 +151,18 @@ func (o *Timed) dataTimeOf(w *holdfastv1.Watermark) int64 {
 	if o.timers[DataTime] == nil || o.EndsWithWatermark && data == math.MaxInt64 {
 		return data
 	}
+	return laggedDataTime(w, o.Lag)
+}
+
+func laggedDataTime(w *holdfastv1.Watermark, lag int64) int64 {
+	data := w.GetTimeMs()
 	if w.DataTimeMs != nil {
 		data = w.GetDataTimeMs()
 	}
 	if data == math.MaxInt64 {
 		return data
 	}
-	return max(data, math.MinInt64+o.Lag) - o.Lag
+	return max(data, math.MinInt64+lag) - lag
 }
 
 // EachDataTimer calls `visit` for each data-time timer on the host, from the given time on. EachDataTimer runs inside user code, and

@@ -77,7 +77,11 @@ func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool,
 	if !missing {
 		fn = &operator[K, T, V, OUT]{plan: w.Plan, selector: w.Keyed.Selector, begin: begin}
 	}
-	out := chain.Operate(w.Keyed, uid, "Window", fn, func(fn *operator[K, T, V, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[T] {
+	var in chain.Input[T] = w.Keyed
+	if w.Plan.Assigner.IsByCount() {
+		in = provisional.BeforeCountWindow(in, uid)
+	}
+	out := chain.Operate(in, uid, "Window", fn, func(fn *operator[K, T, V, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[T] {
 		c := &chain.Collector[OUT]{Emit: out, Here: here}
 		fn.out = c
 		return chain.Handler[T]{Timer: provisional.OnTimer(fn.OnTimer, c), Value: func(v T) error {

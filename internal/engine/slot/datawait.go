@@ -1,0 +1,56 @@
+package slot
+
+import (
+	"math"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// releaseMargin is how much longer than held values the watermark waits, in ms, so that those values arrive first.
+const releaseMargin = 1000
+
+// dataWait delays the watermark of a function after a hold (rule 16.12).
+type dataWait struct {
+	// lag is how far the function's data time trails the subtask's. longest is the longest wait in ms, or math.MaxInt64.
+	lag, longest int64
+	// waiting has the watermarks that data time has not reached, the oldest first.
+	waiting []waitingWatermark
+	// reached is the watermark of the function.
+	reached int64
+}
+
+// waitingWatermark is a watermark with the time of the clock at which its wait ends.
+type waitingWatermark struct{ time, until int64 }
+
+// WaitForData makes the operator's watermark follow data time minus `lag`. It waits for at most `longest` ms by the clock.
+func (o *Timed) WaitForData(lag, longest int64) {
+	if o.rt.Withdraws() { // otherwise no value is held
+		o.dataWait = &dataWait{lag: lag, longest: longest, reached: math.MinInt64}
+	}
+}
+
+// watermarkOf returns the function's watermark once the subtask has got w.
+func (d *dataWait) watermarkOf(w *holdfastv1.Watermark, now int64) int64 {
+	if w.GetTimeMs() == math.MaxInt64 {
+		return math.MaxInt64
+	}
+	d.reached = max(d.reached, laggedDataTime(w, d.lag))
+	if d.longest != math.MaxInt64 {
+		d.add(w.GetTimeMs(), now)
+	}
+	for len(d.waiting) > 0 && (d.waiting[0].until <= now || d.waiting[0].time <= d.reached) {
+		d.reached = max(d.reached, d.waiting[0].time)
+		d.waiting = d.waiting[1:]
+	}
+	return d.reached
+}
+
+// add lets a watermark wait. The end of its wait is rounded up, so that few watermarks are kept.
+func (d *dataWait) add(time, now int64) {
+	step := (d.longest + releaseMargin) / 100
+	until := now - now%step + step + d.longest + releaseMargin
+	if last := len(d.waiting) - 1; last >= 0 && d.waiting[last].until == until {
+		d.waiting = d.waiting[:last]
+	}
+	d.waiting = append(d.waiting, waitingWatermark{time, until})
+}
