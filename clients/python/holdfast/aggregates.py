@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from .engine.window.windowstate import BothSides, Values
+from .engine.window.values import BothSides, Values
 from .errors import JobProgramError
 from .functions import AggregateFunction, ReduceFunction
 

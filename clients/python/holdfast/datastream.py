@@ -20,17 +20,19 @@ from .engine.chain.elsewhere import leave
 from .engine.chain.graph import Graph, Input, Node, check_parallelism, follows_state, source_nodes
 from .engine.chain.nodeoperators import BuiltInCall, add_built_in
 from .engine.chain.operators import Operator
+from .engine.chain.resultflow import is_provisional, plan
+from .engine.chain.shortcuts import shortcuts_of
 from .engine.chain.stages import Stage
 from .engine.chain.streamtypes import as_dataclass, check_field, result_of, result_of_join, table_row
 from .engine.chain.task import Task
 from .engine.edgecodec.crossing import Crossing, Pickled, Typed, arrived
-from .engine.provisional.hold import Final
-from .engine.resultflow import is_provisional, plan
+from .engine.provisional.hold import Hold
+from .engine.provisional.shortcuts import FastHold
 from .engine.statecodec.codec import SCALARS
 from .engine.statecodec.keys import declared_type
 from .engine.through.through import KafkaTopic, through
 from .engine.transport.sinks import Lines, Output, timed
-from .engine.window.joinoperators import TableJoin, TableJoinAsOf
+from .engine.window.joinshortcuts import FastTableJoin, FastTableJoinAsOf
 from .errors import JobProgramError
 from .functions import CoFlatMapFunction, CoMapFunction, CoProcessFunction, OutputTag, default_name, is_async, method
 from .joins import IntervalJoined, JoinedStreams, join_of
@@ -187,7 +189,7 @@ class DataStream:
         and the job reports the late change. At the end of the input, `final` emits all remaining values. Values are held as
         pickles, unless `returns` has declared their type."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
-        final = self._final(Final(self._stored_form(), wait), uid)
+        final = self._final(FastHold(self._stored_form(), wait), uid)
         final._node.row_type = self._type()
         return final
 
@@ -197,7 +199,7 @@ class DataStream:
         declared = all(given.tag or given.node.type for given in self._inputs)
         return Typed(self._node.uid, type_) if type_ is not None and declared else Pickled(self._node.uid)
 
-    def _final(self, function: Final, uid: str, crossing: Crossing | None = None) -> DataStream:
+    def _final(self, function: Hold, uid: str, crossing: Crossing | None = None) -> DataStream:
         inputs = [
             replace(
                 given, partitioning=job.PARTITIONING_HASH, partitioner=None, key_type="bytes", key_class=bytes, by_origin=True,
@@ -359,7 +361,7 @@ class DataStream:
         rows = operate(self._env, "Map", serialize, f"{sink.uid}-rows", self._without_keys())
         rows._node.name = f"Serialize: {sink.uid}"
         codec = RowsCrossing(rows._node.uid)
-        final = rows._final(Final(codec, for_sink=True), f"{sink.uid}-final", codec)
+        final = rows._final(FastHold(codec, for_sink=True), f"{sink.uid}-final", codec)
         rows._node.serves = final._node.serves = sink
         return final
 
@@ -550,7 +552,7 @@ class KeyedStream(DataStream):
         rows = table.key_by(selector, table._inputs[0].key_class) if selector else table.key_by(table_key)
         rows._inputs = [replace(given, table=True) for given in rows._inputs]
         both = ConnectedStreams(self._env, self, rows)
-        joined = both._operate("CoProcess", (TableJoinAsOf if as_of else TableJoin)(join), uid)
+        joined = both._operate("CoProcess", (FastTableJoinAsOf if as_of else FastTableJoin)(join), uid)
         joined._node.annotated = result_of_join(function)
         return joined
 
@@ -672,20 +674,19 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
         if behind is not None and not operator.keyed:
             return each(kind, operator, opened, node.connect(task, behind), node.sides(task, behind), given.argument, shares)
         stage = task.made[given] = Stage(operator, given.selector, behind)
-        if isinstance(opened, Builtin):
-            stage.combine = task.function_times.marked(opened.combiner(given.argument), node.uid)
+        shortcuts = shortcuts_of(opened, task)
+        stage.combine = task.function_times.marked(shortcuts.combiner(given.argument), node.uid)
         if behind is None:
             task.stages.append(stage)
-            stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
-            if isinstance(opened, Builtin):
-                stage.reads_values = opened.reads_values()
-                if stage.routed:
-                    stage.run_many = task.function_times.marked(opened.runner(given.argument), node.uid)
+            stage.times, stage.routed = getattr(shortcuts, "take_times", None), node.uid == task.uid
+            stage.reads_values = shortcuts.reads_values()
+            if stage.routed:
+                stage.run_many = task.function_times.marked(shortcuts.runner(given.argument), node.uid)
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
         if behind is None:
             return stage.collect
-        return opened.bypass(stage.each) if isinstance(opened, Builtin) else stage.each
+        return shortcuts.bypass(stage.each)
 
     node.build = build
     return DataStream(env, node)

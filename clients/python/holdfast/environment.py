@@ -18,15 +18,16 @@ from .connectors.kafka.sink import KafkaSink
 from .connectors.kafka.source import KafkaSource
 from .connectors.sourceplan import SourcePlan, further_uid, is_on_nodes, settle, take_records
 from .datastream import DataStream
-from .engine import resultflow as flow
+from .engine.chain import resultflow
 from .engine.chain.graph import Input, Node, check_parallelism, heads
 from .engine.chain.nodeoperators import settle_built_ins
+from .engine.chain.shortcuts import takes_shortcuts
 from .engine.chain.task import Task
 from .engine.job.execution import Execution, log_to_stderr
 from .engine.job.recorderrors import Policies
 from .engine.job.release import complete
 from .engine.job.uids import judge, numbered, renamed
-from .engine.provisional.hold import DEFAULT_MAX_IDLE_LAG, Final
+from .engine.provisional.hold import DEFAULT_MAX_IDLE_LAG, Hold
 from .engine.slot.attempt import Program
 from .engine.statecodec.migration import check_accepted
 from .engine.through.through import Ends, align, check_topics, strategies
@@ -152,7 +153,7 @@ class StreamExecutionEnvironment(Settings):
             raise JobProgramError("the job has no source")
         operators = [node.spec(self._parallelism, self._max_parallelism, self.strict_time) for node in nodes]
         spec = job.JobSpec(name=name, operators=operators)
-        flow.route(self._nodes)
+        resultflow.route(self._nodes)
         for node, operator in zip(nodes, spec.operators, strict=True):
             operator.auto_parallelism = self._auto and not node.parallelism
         told = strategies(self._nodes, self._checkpoint.interval_ms)
@@ -173,12 +174,12 @@ class StreamExecutionEnvironment(Settings):
     def _settle_finals(self) -> None:
         """Copies the program's settings for a sink to the operators that were added for that sink."""
         for node in self._nodes:
-            if isinstance(node.function, Final):
+            if isinstance(node.function, Hold):
                 node.max_parallelism = node.max_parallelism or _key_groups(node.inputs[0].node)
             if node.serves is None:
                 continue
             node.errors = node.serves.errors
-            if isinstance(node.function, Final):
+            if isinstance(node.function, Hold):
                 node.parallelism = node.serves.parallelism
                 node.function.longest_wait = self._max_idle_lag or DEFAULT_MAX_IDLE_LAG
             else:
@@ -207,7 +208,7 @@ class StreamExecutionEnvironment(Settings):
         while self._notes:
             log.warning("%s", self._notes.pop(0))
         spec = self.job_spec(name)
-        if notice := flow.notice(self._nodes, self.strict_time):
+        if notice := resultflow.notice(self._nodes, self.strict_time):
             log.warning("%s", notice)
         nodes, policies = {node.uid: node for node in self._nodes}, self._policies()
         letter_sinks = self._letter_sinks(policies)
@@ -215,6 +216,7 @@ class StreamExecutionEnvironment(Settings):
         def build(task: Task, assign: pb.Assign) -> None:
             node: Any = nodes[assign.operator_uid]
             task.job, task.reuses_objects = execution.job_id, self.reuses_objects
+            task.takes_shortcuts = takes_shortcuts(name)
             if assign.inputs:
                 node.receive(task, assign.inputs)
             elif node.enter is not None:
@@ -239,7 +241,7 @@ class StreamExecutionEnvironment(Settings):
             check_accepted(spec, accepted)
             if spec.strict_time and not accepted.strict_time:
                 raise JobProgramError("the program asks for strict time, which the nodes do not support yet: upgrade them")
-            finals = any(isinstance(node.function, Final) and not node.function.for_sink for node in self._nodes)
+            finals = any(isinstance(node.function, Hold) and not node.function.for_sink for node in self._nodes)
             if finals and _withdraws(spec) and not _withdraws(accepted):
                 raise JobProgramError("the program uses final(), which the nodes do not support yet: upgrade them")
             if _built_ins(accepted) != _built_ins(spec):

@@ -30,8 +30,10 @@ class Owner(Protocol):
 
     subtask: tuple[int, int, int]
     """The subtask's index, the number of subtasks, and the attempt."""
-    time: Time
     metrics: MetricGroup
+
+    @property
+    def time(self) -> Time: ...
 
     def current_key(self) -> Any: ...
 

@@ -8,9 +8,9 @@ from typing import Any, Generic
 
 from .aggregates import ToBothLists
 from .descriptors import check_call
-from .engine.window.joining import Join
-from .engine.window.joinoperators import IntervalJoin
-from .engine.window.operator import Plan
+from .engine.window.intervaljoin import IntervalJoin
+from .engine.window.join import Join
+from .engine.window.plan import Plan
 from .errors import JobProgramError
 from .functions import OutputTag, is_async
 from .timewindows import Duration, milliseconds

@@ -22,6 +22,7 @@ from ._proto import job_pb2 as job
 from .datastream import DataStream
 from .engine.chain.graph import Node
 from .engine.chain.operators import Operator, seen_key_types
+from .engine.chain.shortcuts import takes_shortcuts
 from .engine.chain.stages import Stage
 from .engine.chain.task import Task
 from .engine.chain.timerkeys import TimerKey
@@ -220,6 +221,7 @@ class StreamTest:
         task = self._task = Task(assign, restored, _Copy(self), Published(assign, None, None, None), self._node.fetch)  # type: ignore
         task.ask_due, task.reuses_objects, task.units.sleep = self._node.due, self._env.reuses_objects, self._sleep
         task.ask_in_record, task.is_restored = self._node.due, bool(self._before)
+        task.takes_shortcuts = takes_shortcuts("test")
         self._heads = {node.uid: node.connect(task, None) for node in self._sources}
         self._env._policies().apply(task, "test", lambda _: self._letters)
         specs = {operator.uid: operator for operator in self._node.spec.operators}
@@ -327,7 +329,7 @@ class StreamTest:
         """Returns the states that a function keeps for a key, by name. If there are several functions, `uid` selects one."""
         self._finish_loading()
         operator = self._keyed(uid)
-        operator.hand(operator.keys.one(key), self._task)
+        operator.use_key(operator.keys.one(key))
         seen = {name: _shown(state) for name, state in operator.kept.items() if name != WAITING}
         for table in operator.tables:
             table.current = NO_ENTRY

@@ -7,8 +7,8 @@ from typing import Any
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
-from .engine.chain.timekeeper import Due
 from .engine.chain.timerkeys import TimerKey
+from .engine.chain.timerqueue import Due
 from .engine.chain.waiting import WAITING
 from .engine.slot.slot import LIMITS
 from .engine.state.workingcopy import Elements, Missing, Table, Values, WorkingCopy

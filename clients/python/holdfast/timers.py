@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 import time
 from datetime import datetime, timedelta
-from typing import Any, Protocol
+from typing import Any, Final, Literal, Protocol
 
 from .errors import StateError
 from .watermarks import MILLISECOND, millis
@@ -14,7 +14,7 @@ BEGIN_OF_TIME, END_OF_TIME = -(1 << 63), (1 << 63) - 1
 """The watermark values before the first record is read and after the last one."""
 PENDING = BEGIN_OF_TIME + 1
 """The time of timers that wait for an event instead of a time: the end of a batch, or the end of reading a table."""
-DATA_TIME = "$data-time"
+DATA_TIME: Final = "$data-time"
 """The state name and the domain of the timers that windows and joins use to discard their content (docs/time.md)."""
 
 
@@ -28,7 +28,10 @@ class TimeDomain(enum.Enum):
 
 
 EVENT_TIME = TimeDomain.EVENT_TIME  # for code that runs for each timer: a member of an enum is slow to look up
+PROCESSING_TIME = TimeDomain.PROCESSING_TIME
 BOTH = (TimeDomain.EVENT_TIME, TimeDomain.PROCESSING_TIME)
+Domain = TimeDomain | Literal["$data-time"]
+"""The clock of any timer, including those of windows and joins."""
 
 
 class Time(Protocol):

@@ -12,9 +12,11 @@ from .aggregates import Average, Count, Max, Min, Reduced, Selector, Sum, ToList
 from .descriptors import check_call
 from .engine.chain.nodeoperators import BuiltInCall
 from .engine.chain.streamtypes import check_field
-from .engine.window.operator import Plan, WindowOperator
-from .engine.window.sessions import Sessions
-from .engine.window.windowkinds import Counted, CountWindows, SlicedWindows
+from .engine.window.counted import CountedWindows, CountWindows
+from .engine.window.operator import WindowOperator
+from .engine.window.plan import Plan
+from .engine.window.sessionshortcuts import FastSessions
+from .engine.window.slicedshortcuts import FastSlicedWindows
 from .errors import JobProgramError
 from .functions import AggregateFunction, OutputTag, default_name
 from .ranking import SortOrder, ranked, sort_field
@@ -24,7 +26,10 @@ from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction, ch
 S = TypeVar("S")
 """The result of a function on a stream, which is another stream."""
 WindowAssigner = TimeWindows | SessionWindows
-KINDS: dict[type, type[WindowOperator]] = {TimeWindows: SlicedWindows, SessionWindows: Sessions, CountWindows: Counted}
+KINDS: dict[type, type[WindowOperator]] = {
+    TimeWindows: FastSlicedWindows, SessionWindows: FastSessions, CountWindows: CountedWindows,
+}
+"""The operator for each class of assigner."""
 
 
 def operator_of(plan: Plan) -> WindowOperator:

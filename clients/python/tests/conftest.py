@@ -1,3 +1,4 @@
+import os
 import pathlib
 import sys
 import threading
@@ -6,6 +7,7 @@ import pytest
 
 CLIENT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(CLIENT))
+os.environ["HOLDFAST_TEST_INVARIANTS"] = "1"
 
 from chains import Job  # noqa: E402
 from fakekafka import FakeKafka, build  # noqa: E402

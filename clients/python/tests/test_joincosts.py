@@ -24,8 +24,9 @@ from holdfast.engine.state.workingcopy import WorkingCopy
 from holdfast.engine.statecodec.codec import codec_of
 from holdfast.engine.statecodec.copies import copied
 from holdfast.engine.transport.sinks import Published
-from holdfast.engine.window.joinoperators import TableJoinAsOf
-from holdfast.engine.window.windowstate import ManyParts, Parts, Values
+from holdfast.engine.window.joinshortcuts import FastTableJoinAsOf
+from holdfast.engine.window.parts import ManyParts, Parts
+from holdfast.engine.window.values import Values
 from holdfast.testing import StreamTest, _Record
 
 NOON = datetime(2024, 5, 1, 12, tzinfo=timezone.utc)
@@ -181,7 +182,7 @@ def test_an_as_of_join_whose_table_has_ended_gives_the_same_results_at_once(how,
     def build(a, b):
         return keyed(a).join_table(b, pair, how, as_of=True, row_type=Event)
 
-    monkeypatch.setattr(TableJoinAsOf, "_may_join_at_once", lambda _: True)
+    monkeypatch.setattr(FastTableJoinAsOf, "_may_join_at_once", lambda _: True)
     rng, configure = random.Random(1), lambda env: skips and env.on_record_error(hf.skip())
     rows = [(rng.randrange(1, 90), (key, Event(key, n) if n % 5 else None)) for n in range(30) for key in "xy"]
     values = [(rng.randrange(1, 100), Event(rng.choice("xyz"), n)) for n in range(300)]
@@ -226,8 +227,8 @@ def test_only_sinks_that_append_take_results_in_any_order(then, any_order):
 @pytest.mark.parametrize("join", ["window", "session"])
 def test_a_key_with_many_windows_has_the_results_of_one_with_few(join, skips, monkeypatch):
     def results(few):
-        for module in "windowstate", "windowkinds", "sessions":
-            monkeypatch.setattr(f"holdfast.{module}.FEW_PARTS", few)
+        for module in "parts", "slicedshortcuts", "sessions":
+            monkeypatch.setattr(f"holdfast.engine.window.{module}.FEW_PARTS", few)
         test, rng = StreamTest(JOINS[join], configure=lambda env: skips and env.on_record_error(hf.skip())), random.Random(1)
         for step in range(40):
             unstorable = [(200 * step + 2999, Event("x", object()))] * skips
@@ -248,10 +249,10 @@ def test_changes_of_many_parts_are_undone():
     parts, undo = ManyParts(Parts({1: "a", 5: "b", 9: "c"})), Undo([])
     undo.begin()
     parts.log_to(undo)
-    parts[3], parts[5], parts.changed = "d", "e", frozenset({3})
+    parts[3], parts[5], parts.unreported = "d", "e", frozenset({3})
     assert (parts.pop(1), parts.starts()) == ("a", [3, 5, 9])
     undo.back()
-    assert (parts, parts.starts(), parts.changed) == ({1: "a", 5: "b", 9: "c"}, [1, 5, 9], frozenset())
+    assert (parts, parts.starts(), parts.unreported) == ({1: "a", 5: "b", 9: "c"}, [1, 5, 9], frozenset())
 
 
 def test_each_pair_of_an_as_of_join_gets_a_row_of_its_own():

@@ -10,8 +10,8 @@ from keyedstate import opened
 from test_batches import in_batches
 
 import holdfast as hf
-from holdfast.engine.chain.timekeeper import Due
-from holdfast.engine.window.windowkinds import SlicedWindows
+from holdfast.engine.chain.timerqueue import Due
+from holdfast.engine.window.slicedshortcuts import FastSlicedWindows
 
 TIMES = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(days=1)).with_timestamp_assigner(lambda event: event[1])
 SLIDING = hf.SlidingEventTimeWindows.of(100, 20)
@@ -70,16 +70,17 @@ def history(windows, lateness, key_type, page):
 @pytest.mark.parametrize(("key_type", "page", "lateness"), [(int, 1000, 0), (str, 7, 0), (float, 7, 30)])
 @pytest.mark.parametrize("kind", WINDOWS)
 def test_timers_that_fire_together_do_what_single_ones_do(kind, key_type, page, lateness, monkeypatch):
-    monkeypatch.setattr("holdfast.engine.chain.timekeeper.SWEPT", 5)
+    monkeypatch.setattr("holdfast.engine.chain.timerqueue.SWEPT", 5)
+    monkeypatch.setattr("holdfast.engine.chain.timershortcuts.SWEPT", 5)
     together = history(WINDOWS[kind], lateness, key_type, page)
-    monkeypatch.setattr(SlicedWindows, "sweeper", lambda _: None)
+    monkeypatch.setattr(FastSlicedWindows, "sweeper", lambda _: None)
     assert together == history(WINDOWS[kind], lateness, key_type, page)
     assert len(together[0]) > 30
 
 
 @pytest.mark.parametrize("kind", WINDOWS)
 def test_timers_that_are_all_known_fire_like_those_that_the_node_names(kind, monkeypatch):
-    monkeypatch.setattr("holdfast.engine.chain.timekeeper.TRIM_FROM", 5)
+    monkeypatch.setattr("holdfast.engine.chain.timerqueue.TRIM_FROM", 5)
     output, totals, _, left = history(WINDOWS[kind], 0, int, 1000)
     monkeypatch.setattr("holdfast.engine.state.workingcopy.WorkingCopy.has_all_keys", lambda _: True)
     monkeypatch.delattr("holdfast.testnode.TimerKey")  # a question for a stored timer would fail

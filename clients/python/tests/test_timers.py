@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from holdfast.engine.chain import timekeeper
-from holdfast.engine.chain.timekeeper import Due, Group, Timers
+from holdfast.engine.chain import timerqueue
 from holdfast.engine.chain.timerkeys import TimerKey, timer_keys
+from holdfast.engine.chain.timerqueue import Due, Group, Timers
 from holdfast.engine.slot.slot import LIMITS
 from holdfast.engine.state.workingcopy import DELETE, PROBED_KEYS, WorkingCopy, split
 from holdfast.timers import TimeDomain
@@ -45,7 +45,7 @@ class Node:
 
 @pytest.mark.parametrize("seed", range(200))
 def test_every_timer_fires_once_and_in_order(seed, monkeypatch):
-    monkeypatch.setattr(timekeeper, "TRIM_FROM", 3)
+    monkeypatch.setattr(timerqueue, "TRIM_FROM", 3)
     r = random.Random(seed)
     copy = WorkingCopy(1 << 20, False)
     timers, node = Timers(TimeDomain.EVENT_TIME, "$event-time", 1, copy), Node(copy, r, r.choice((1, 3, 100)))

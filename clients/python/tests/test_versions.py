@@ -10,7 +10,7 @@ import holdfast as hf
 from holdfast._proto import job_pb2 as job
 from holdfast.engine.chain.timerkeys import TimerKey
 from holdfast.engine.statecodec.codec import chunk
-from holdfast.engine.window.windowstate import _place
+from holdfast.engine.window.values import _place
 from holdfast.testing import StreamTest
 
 TENS = hf.TumblingEventTimeWindows.of(10)

@@ -10,9 +10,9 @@ from holdfast import (
     PostgresSink,
     StreamExecutionEnvironment,
     TumblingEventTimeWindows,
-    flow,
 )
-from holdfast.engine.window.operator import WindowOperator
+from holdfast.engine.chain import resultflow
+from holdfast.engine.window.contents import Contents
 from holdfast.testing import StreamTest
 
 SECONDS, MINUTES = TumblingEventTimeWindows.of(1000), TumblingEventTimeWindows.of(60_000)
@@ -224,7 +224,7 @@ def test_what_a_keyed_function_makes_of_a_revision_is_late():
     test.end()
     assert test.output() == [("a", 0, 60_000, 2)]
     assert test.totals("sums")["late"] == 1
-    assert "'same'" in flow.notice(test._env._nodes, False)
+    assert "'same'" in resultflow.notice(test._env._nodes, False)
 
 
 def test_a_value_right_after_the_last_millisecond_joins_a_session_at_any_pace():
@@ -250,9 +250,9 @@ def test_only_sinks_that_append_get_a_final_and_only_after_provisional_results(t
 
 def test_many_provisional_inputs_make_early_results_rarer(monkeypatch):
     """Each early result reads all inputs, so one after each batch would make the work grow with the square of the keys."""
-    monkeypatch.setattr("holdfast.engine.window.operator.INPUTS_PER_SECOND", 10)
-    read, merge = [], WindowOperator._merged_with
-    monkeypatch.setattr(WindowOperator, "_merged_with", lambda *args: read.append(1) or merge(*args))
+    monkeypatch.setattr("holdfast.engine.provisional.lifetime.INPUTS_PER_SECOND", 10)
+    read, merge = [], Contents._merged_with
+    monkeypatch.setattr(Contents, "_merged_with", lambda *args: read.append(1) or merge(*args))
     test = StreamTest(lambda words: counts(words, early_results=1000).window_all(MINUTES).early_results(1000).sum(lambda row: row[3]))
     for first in range(0, 600, 10):
         test.send(*range(first, first + 10), at=0)

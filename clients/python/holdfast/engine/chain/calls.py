@@ -16,10 +16,11 @@ from holdfast.functions import AtRecord, OnTimerContext, ProcessContext, collect
 from holdfast.timers import EVENT_TIME, PENDING, TimeDomain
 
 from .builtin import Builtin
+from .firing import timer_unit
 from .operators import Operator
+from .shortcuts import shortcuts_of
 from .stages import Columns, Each
 from .task import Task
-from .timekeeper import timer_unit
 from .waiting import RELEASE
 
 ASYNC_CAPACITY = 100
@@ -50,10 +51,12 @@ def each(
     marked = partial(task.function_times.marked, uid=uid)
     if isinstance(function, Builtin):
         function.connect(out, sides, own)
-        operator.time.call, operator.time.sweep = marked(function.on_timer), marked(function.sweeper())
-        operator.time.series = marked(function.series())
+        shortcuts = shortcuts_of(function, task)
+        operator.time.on_timer = marked(shortcuts.timer_handler(function.on_timer))
+        operator.time.sweep = marked(shortcuts.sweeper())
+        operator.time.series = marked(shortcuts.series())
         task.time.add(operator)
-        return marked(function.quick(call, argument))
+        return marked(shortcuts.value_handler(call, argument))
     context, counts, emitted = ProcessContext(operator), task.totals.counts, task.totals.of(uid).output()
 
     def map_(value: Any) -> None:
@@ -99,7 +102,7 @@ def each(
         nonlocal out
         out = to
 
-    handle = {"Map": map_, "Filter": filter_, "FlatMap": flat_map}.get(kind.removeprefix("Co"), process)
+    handle: Each = {"Map": map_, "Filter": filter_, "FlatMap": flat_map}.get(kind.removeprefix("Co"), process)
     if operator.time.timers:
         _let_timers_fire(operator, function, out, sides, own)
     task.samples.tap(emitted).intercept(out, redirect)
@@ -143,14 +146,14 @@ def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[s
         if taken is None or taken(timestamp, name):
             task.units.run(operator, describe, deliver, timestamp, domain, name)
         if domain is not EVENT_TIME and counts[emitted] > before and operator.flow.feeds_event_time:
-            operator.time.note_clock_stamp(timestamp)
+            operator.time.notice_clock_stamp(timestamp)
 
     def redirect(to: Each) -> None:
         nonlocal out
         out = to
 
     task.samples.tap(emitted).intercept(out, redirect)
-    operator.time.call = task.function_times.marked(on_timer, operator.uid)
+    operator.time.on_timer = task.function_times.marked(on_timer, operator.uid)
     task.time.add(operator)
 
 
@@ -163,7 +166,7 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
     that each value came from.
     """
     context = (ProcessContext(operator),) if kind == "Process" else ()
-    task: Task = operator.task  # type: ignore[assignment]
+    task = operator.task
     capacity = function.capacity if isinstance(function, AsyncMap) else ASYNC_CAPACITY
     call = _columns_of(method(kind, function), context, kind, task, operator.uid, capacity)
     task.least = max(task.least or 1, capacity if is_async(method(kind, function)) else 1)

@@ -11,7 +11,6 @@ from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
 from holdfast.asynccalls import AsyncMap
 from holdfast.engine.edgecodec.crossing import Crossing, Head, Pickled, Reread, Typed, arrived
-from holdfast.engine.resultflow import Flow, plan
 from holdfast.engine.statecodec.codec import Codec
 from holdfast.engine.statecodec.copies import copied, copied_all
 from holdfast.engine.statecodec.stateschema import schema_of_keys
@@ -22,6 +21,7 @@ from holdfast.watermarks import Assigning, WatermarkStrategy
 
 from .edges import EdgeStage, OriginStage
 from .operators import Operator
+from .resultflow import Flow, plan
 from .stages import Stage
 from .task import Task
 from .waiting import WAITING

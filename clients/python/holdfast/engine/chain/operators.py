@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from holdfast._proto import job_pb2 as job
 from holdfast.descriptors import StateDescriptor
-from holdfast.engine.resultflow import Flow
 from holdfast.engine.state.workingcopy import NO_ENTRY, Table, WorkingCopy
 from holdfast.engine.statecodec.keys import Keys, map_keys
 from holdfast.engine.statecodec.migration import Migrations
@@ -20,8 +19,13 @@ from holdfast.timers import BOTH, DATA_TIME, NoTime, TimeDomain
 from holdfast.watermarks import EVENT_TIMERS
 
 from .builtin import Builtin
-from .timekeeper import OperatorTime, Timers
+from .operatortime import OperatorTime
+from .resultflow import Flow
+from .timerqueue import Timers
 from .waiting import Waiting
+
+if TYPE_CHECKING:
+    from .task import Task
 
 TIMERS = {TimeDomain.EVENT_TIME: EVENT_TIMERS, TimeDomain.PROCESSING_TIME: "$processing-time"}
 """The states in which operators keep their timers."""
@@ -33,10 +37,13 @@ def timer_states(domains: Iterable[TimeDomain] = BOTH) -> list[job.StateDescript
 
 
 class Operator:
-    """One function in one attempt. `task` is None while the job is planned."""
+    """One function in one attempt. While the job is planned, an operator only collects declarations: it is not `running`, and
+    has no task and no timers."""
 
-    def __init__(self, uid: str, keyed: bool, task: Any = None, flow: Flow | None = None) -> None:
-        self.uid, self.keyed, self.task, self.opened = uid, keyed, task, False
+    def __init__(self, uid: str, keyed: bool, task: Task | None = None, flow: Flow | None = None) -> None:
+        self.uid, self.keyed, self.opened = uid, keyed, False
+        self.running = task is not None
+        self.task: Task = cast("Task", task)
         self.flow = flow or Flow()
         self.subtask = task.subtask if task else (0, 1, 0)
         self.states: list[job.StateDescriptor] = []
@@ -46,7 +53,7 @@ class Operator:
         self.keyless = False  # the current value has no key, although another input is keyed
         self.tables: list[Table] = []
         self.kept: dict[str, Any] = {}  # the keyed states, by their names
-        self.time: Any = OperatorTime(self, task) if task else NoTime()
+        self.time: OperatorTime = OperatorTime(self, task) if task else cast(OperatorTime, NoTime())
         self.metrics = MetricGroup(task.metrics if task else Registry(), uid)
 
     def open(self, function: Any, lets_records_wait: bool = True) -> None:
@@ -58,7 +65,7 @@ class Operator:
             for domain in domains:
                 name = TIMERS[domain]
                 self.states.append(job.StateDescriptor(name=name, kind=job.STATE_KIND_TIMERS, type="bytes"))
-                if self.task is not None:
+                if self.running:
                     self.time.timers[domain] = Timers(domain, name, self._state_id(name), self.task.copy)
             if lets_records_wait and TimeDomain.EVENT_TIME in domains and not isinstance(function, Builtin):
                 waiting = Waiting.open(self)
@@ -66,13 +73,13 @@ class Operator:
                     self.time.waiting = waiting
         if isinstance(function, Builtin):
             self.states.append(job.StateDescriptor(name=DATA_TIME, kind=job.STATE_KIND_TIMERS, type="bytes"))
-            if self.task is not None:
-                self.time.serve(function, self.task.state_ids.get((self.uid, DATA_TIME)))
+            if self.running:
+                self.time.attach_builtin(function, self.task.state_ids.get((self.uid, DATA_TIME)))
         self.opened = True
 
     def former_state(self, descriptor: StateDescriptor) -> Any:
         """Declares a state that only earlier versions of the program wrote. Returns None if the job does not have that state."""
-        if self.task is not None and (self.uid, descriptor.name) not in self.task.state_ids:
+        if self.running and (self.uid, descriptor.name) not in self.task.state_ids:
             return None
         state = self.keyed_state(descriptor)
         self.states[-1].only_if_restored = True
@@ -83,7 +90,7 @@ class Operator:
             raise JobProgramError(f"state {descriptor.name!r} needs a stream with a key: use key_by before this operator")
         self._declare(descriptor.name)
         self.states.append(descriptor.proto())
-        copy = self.task.copy if self.task else WorkingCopy(1, False)
+        copy = self.task.copy if self.running else WorkingCopy(1, False)
         table = Table(descriptor.name, self._state_id(descriptor.name), descriptor.table_kind(), self.keys, copy)
         copy.tables.append(table)
         self.tables.append(table)
@@ -95,7 +102,7 @@ class Operator:
         spec, shown = job.OperatorStateDescriptor(name=name, mode=mode), f"operator state {name!r}"
         migrations = Migrations(shown, *type_)
         migrations.declare(spec)
-        restored = self.task.restored.get((self.uid, name), b"") if self.task else b""
+        restored = self.task.restored.get((self.uid, name), b"") if self.running else b""
         if mode == BROADCAST:
             keys = map_keys(shown, key_type)
             spec.map_key_type = keys.name
@@ -113,7 +120,7 @@ class Operator:
             raise JobProgramError(f"operator {self.uid!r} has two states named {name!r}")
 
     def _state_id(self, name: str) -> int:
-        if self.task is None:
+        if not self.running:
             return 0
         try:
             return self.task.state_ids[self.uid, name]
@@ -122,8 +129,9 @@ class Operator:
                 f"the job has no state {name!r} for operator {self.uid!r}: declare the state in every call of open"
             ) from None
 
-    def hand(self, key: Any, task: Any) -> None:
+    def use_key(self, key: Any) -> None:
         """Sets the current key without a record."""
+        task = self.task
         self.key, self.keyless = key, False
         for table in self.tables:
             if key not in table.entries:

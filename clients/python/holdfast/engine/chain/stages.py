@@ -21,16 +21,11 @@ from holdfast.errors import USER_CODE, blame
 from holdfast.functions import KeyedBatch
 
 from .operators import Operator
+from .shortcuts import Combine, RunMany
 
 Each = Callable[[Any], Any]
 Columns = Callable[[list[Any], Sequence[int]], None]
 """Takes the values of a batch, and the indexes of the records that they came from."""
-Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
-"""Handles values together with their keys' state entries and their timestamps, and emits nothing. A result of False means that
-nothing was changed.
-"""
-RunMany = Callable[["Stage", int, int, Any], int]
-"""Processes the leading values of a range of a stage's values, like `Stage.run`, and returns their number, which may be 0."""
 
 PIECE = 512  # how many records' decoded values fit into the CPU cache
 FEWEST_COMBINED = 4  # values

@@ -21,7 +21,6 @@ from holdfast.engine.probe.totals import Totals
 from holdfast.engine.records.failures import Failed, Moved, Tolerance, message, text
 from holdfast.engine.records.origins import NOWHERE, REVISED, Origins, Place
 from holdfast.engine.records.stamps import PLAIN, Label
-from holdfast.engine.resultflow import Flow, Routes
 from holdfast.engine.state.undo import Undo
 from holdfast.engine.state.workingcopy import NO_ENTRY, Missing, WorkingCopy
 from holdfast.engine.statecodec.copies import copied, copied_all, repeats
@@ -31,12 +30,16 @@ from holdfast.functions import collected, instance
 from holdfast.metrics import Registry
 from holdfast.schemas import NO_VALUE, WithGaps
 
+from .envelope import OF_RECORD, Envelope
 from .operators import Operator
 from .outlets import Outlet
 from .placement import placement
+from .resultflow import Flow
 from .stages import PIECE, Columns, Each, Stage, nothing
-from .timekeeper import Ask, Timekeeper
+from .timekeeper import Timekeeper
+from .timerqueue import Ask
 from .units import Units
+from .withdrawals import Routes
 
 
 def _no_timers(*_: Any) -> Any:
@@ -120,10 +123,10 @@ class Task:
         self.unstamped_through = {  # by operator, the time up to which earlier versions emitted unstamped results
             of.operator_uid: of.unstamped_through_ms for of in assign.closed_windows if of.HasField("unstamped_through_ms")
         }
-        self.label: Label | None = None  # the label of the result that a window or a join is emitting
+        self.envelope = OF_RECORD  # of the current value; only `send` and the start and end of a timer change it
+        self.takes_shortcuts = True
         self.is_restored = assign.restored_checkpoint_id > 0
-        # the current time, if no record supplies it
-        self.time, self.at = Timekeeper(self, lambda *args: self.ask_due(*args)), None
+        self.time = Timekeeper(self)
         self.event_time = assign.event_time
         self.is_table = assign.loads_table  # its source is read to the end before time advances
         self.follows_nodes = False  # its records come straight from a source that the nodes read
@@ -273,25 +276,37 @@ class Task:
         at = end - length_hint(left) - 1
         return records[at] if 0 <= at < len(records) else None
 
+    def send(self, envelope: Envelope, emit: Callable[..., object], *args: object) -> None:
+        """Runs `emit(*args)`. The values that it passes downstream travel in the given envelope. If that has no label, they keep
+        the label of the current value."""
+        outer = self.envelope
+        self.envelope = envelope if envelope[1] is not None or outer[1] is None else (envelope[0], outer[1])
+        try:
+            emit(*args)
+        finally:
+            self.envelope = outer
+
     def came(self) -> tuple[int, Any, int]:
         """Returns the time, the split and the offset of the current value. If several records are processed together, it has the
         first one's time and no origin."""
-        if self.label is PLAIN and self.at is not None and (self.several or not self.hand[0]):  # the usual result of a join
-            return self.at, NOWHERE, 0
-        index, label = self.in_hand(), self.label
+        own_time, label = self.envelope
+        if label is PLAIN and own_time is not None and (self.several or not self.hand[0]):  # the usual result of a join
+            return own_time, NOWHERE, 0
+        index = self.in_hand()
         if label is not None and label is not PLAIN:
             return self.timestamp() or 0, REVISED if label.stamp is None else label, 0
         if index is None:
-            return self.at or 0, NOWHERE, 0
-        time = self.origins.time(index) if self.at is None else self.at
+            return own_time or 0, NOWHERE, 0
+        time = self.origins.time(index) if own_time is None else own_time
         if self.several or label is PLAIN and self.origins.label(index):
             return time, NOWHERE, 0
         return time, self.origins.split(index), self.origins.offset(index)
 
     def current_label(self) -> Label | None:
         """Returns the label of the current value, if the value derives from a provisional or revised result."""
-        if self.label is not None or not self.origins.has_labels:
-            return None if self.label is PLAIN else self.label
+        label = self.envelope[1]
+        if label is not None or not self.origins.has_labels:
+            return None if label is PLAIN else label
         index = self.in_hand()
         return None if index is None or self.several else self.origins.label(index)
 
@@ -304,8 +319,8 @@ class Task:
         """Returns the current timestamp. This is the timestamp of the record or timer, or the timestamp that a function has given
         to its output.
         """
-        if self.at is not None:
-            return self.at
+        if (own_time := self.envelope[0]) is not None:
+            return own_time
         records, left, end = self.hand
         at = end - length_hint(left) - 1  # in_hand and time_of, inlined to save two calls
         return self.origins.time(records[at]) or (0 if self.event_time else None) if 0 <= at < len(records) else None

@@ -8,12 +8,15 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from holdfast._proto import error_pb2 as errors
 from holdfast._proto import operator_pb2 as pb
 from holdfast.engine.records.failures import Failed, Unit, stack, text
 from holdfast.errors import USER_CODE, Failure, TooLargeError, blame, blamed, culprit
+
+if TYPE_CHECKING:
+    from .operators import Operator
 
 LOG_EVERY = 10.0  # seconds between two log lines about retries
 
@@ -36,7 +39,7 @@ class Units:
         self._failed: list[tuple[Unit, Failed]] = []  # inside a unit that may still be undone
         self._logged = -LOG_EVERY
 
-    def run(self, operator: Any, describe: Callable[..., Unit], call: Callable[..., None], *args: Any) -> None:
+    def run(self, operator: Operator, describe: Callable[..., Unit], call: Callable[..., None], *args: Any) -> None:
         """Runs `call(*args)` as a unit for the operator's current key. `describe(*args)` is called if the unit fails permanently.
         """
         task, backoff = self._task, None
@@ -62,7 +65,7 @@ class Units:
         if tolerance is not None:
             tolerance.units += 1
 
-    def fail(self, error: BaseException, operator: Any, unit: Unit) -> None:
+    def fail(self, error: BaseException, operator: Operator, unit: Unit) -> None:
         """Ends the attempt because a unit has failed outside of `run`, in a program that tolerates no failures."""
         blame(error, operator.uid)
         if isinstance(error, Failure):
@@ -116,7 +119,7 @@ class Units:
     def retried(self, call: Callable[..., Any], operator: str) -> Callable[..., Any]:
         """Wraps a function without side effects so that it is retried after a failure, as long as the policy allows."""
 
-        def again(*args: Any) -> Any:
+        def with_retries(*args: Any) -> Any:
             backoff = None
             while True:
                 try:
@@ -125,7 +128,7 @@ class Units:
                     if not (backoff := self.wait_to_retry(error, operator, backoff)):
                         raise
 
-        return again
+        return with_retries
 
 
 def fatal(error: BaseException, unit: Unit) -> Failure:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable
 from time import time_ns
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from holdfast.descriptors import MapStateDescriptor
 from holdfast.engine.edgecodec.crossing import Pickled
@@ -17,6 +17,9 @@ from holdfast.engine.records.failures import Unit
 from holdfast.engine.records.stamps import PLAIN, REVISION
 from holdfast.errors import StateError
 from holdfast.timers import END_OF_TIME, PENDING
+
+if TYPE_CHECKING:
+    from .operators import Operator
 
 WAITING = "waiting-for-timers"
 """The map that holds the event timers of a key and the records that wait for those timers. The map's entries are, in big endian:
@@ -56,7 +59,7 @@ class Waiting:
     """Tracks the event timers of a user's function, and stores the records that wait for those timers. The methods apply to the
     current key."""
 
-    def __init__(self, operator: Any, entries: Any) -> None:
+    def __init__(self, operator: Operator, entries: Any) -> None:
         self._operator, self._task, self._time = operator, operator.task, operator.time
         self._entries = entries
         self._codec = Pickled(operator.uid)
@@ -66,7 +69,7 @@ class Waiting:
         self._released: int | None = None  # the current record's timestamp, if the record has waited
 
     @staticmethod
-    def open(operator: Any) -> Waiting | None:
+    def open(operator: Operator) -> Waiting | None:
         """Declares the state. Returns None while the job is planned, and if the job does not have the state."""
         task = operator.task
         if task is not None and (operator.uid, WAITING) not in task.state_ids:
@@ -198,13 +201,13 @@ class Waiting:
                     self._overtakes(NO_ROOM)
                 data = self._entries.get(key)
                 self._remove(key, len(data))
-                self._released = task.at = _time_of(key)
-                task.label = REVISION if data[0] & IS_REVISION else PLAIN
-                task.units.run(operator, self._describe, self._deliver, data)
-                operator.hand(held_key, task)
+                self._released = _time_of(key)
+                label = REVISION if data[0] & IS_REVISION else PLAIN
+                task.send((self._released, label), task.units.run, operator, self._describe, self._deliver, data)
+                operator.use_key(held_key)
             self._wake()
         finally:
-            self._released, task.label = None, None
+            self._released = None
 
     def _decode(self, data: bytes) -> Any:
         return self._codec.give_all(self._codec.unpack([len(data) - 1], data[1:]))[0]

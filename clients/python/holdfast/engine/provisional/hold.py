@@ -1,28 +1,27 @@
-"""The operator that implements `final()`. It is also added before append-only sinks
-(rules U5 and U6 of docs/internals/model/README.md)."""
+"""The operator that implements `final()`. It is also added before append-only sinks."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from holdfast.engine.chain.builtin import Builtin, Each
 from holdfast.engine.edgecodec.crossing import Crossing
 from holdfast.engine.probe.totals import moment
 from holdfast.engine.records.failures import Unit
-from holdfast.engine.records.stamps import PLAIN, REVISION, Label
+from holdfast.engine.records.stamps import PLAIN, REVISION
 from holdfast.functions import RuntimeContext
-from holdfast.timers import TimeDomain
+from holdfast.timers import PROCESSING_TIME, TimeDomain
 
 from .inputs import Input, Inputs
+from .operator import TimedOperator
+from .timer import WAIT_TIMER, Timer
 
 PASSED_ON, REVISES = 1, 2
 """Flags in the first byte of a held value. PASSED_ON marks a value that was emitted because its maximum wait expired; no data
 follows this flag. REVISES is set if an earlier version was emitted."""
-WAIT = "wait:"  # a timer prefix, followed by the time of the values whose wait has expired
 DEFAULT_MAX_IDLE_LAG = 300_000  # ms
 
 
-class Final(Builtin):
+class Hold(TimedOperator):
     """Emits each value once, when it can no longer be withdrawn. Each provisional value is stored under the first byte of its
     origin, so that there are few keys to fetch."""
 
@@ -43,36 +42,24 @@ class Final(Builtin):
         super().open(runtime_context)
         self._inputs = Inputs(self._operator)
 
-    def bypass(self, take: Each) -> Each:
-        """Passes on a value without a label, which needs no key and no state."""
-        task, origins, counts, emitted = self._task, self._task.origins, self._counts, self._emitted
-
-        def handle(value: Any) -> None:
-            if task.label is not PLAIN and (task.label is not None or origins.has_labels):
-                return take(value)
-            counts[emitted] += 1
-            self._out(value)
-
-        return take if task.copy.co_partitioned else handle
-
     def process_element(self, value: Any) -> None:
         label = self._label()
         if label is None or label.stamp is None or label.stamp.requested and self.for_sink:
             self._counts[self._emitted] += 1
             self._out(value)
             return
-        operator, key, time = self._operator, label.stamp.origin[:1], self._time.timestamp()
-        operator.hand((operator.key[0], key) if self._task.copy.co_partitioned else key, self._task)
+        operator, key, time = self._operator, label.stamp.origin[:1], self._task.timestamp() or 0
+        operator.use_key((operator.key[0], key) if self._task.copy.co_partitioned else key)
         admitted = self._inputs.admit(label, time)
         if admitted.outdated:
             return
         flags = REVISES if admitted.late or any(kept.data[0] for kept in admitted.replaced) else 0
         if flags:
-            self._note_change(time)
+            self._notice_change(time)
         if admitted.provisional is not None and self._inputs.keep(admitted, bytes([flags]) + self._encode(value)):
             self._start_wait(time)
             if not (self.longest_wait or label.stamp.requested or self._task.strict):
-                self._note_wait(time)
+                self._notice_wait(time)
         else:
             self._pass_on(value, time, flags)
 
@@ -86,26 +73,19 @@ class Final(Builtin):
         if self.longest_wait:
             now = self._time.processing_time()
             now -= now % (self.longest_wait // 100 + 1)  # so that values share timers
-            self._time.set_timer(TimeDomain.PROCESSING_TIME, now + self.longest_wait, f"{WAIT}{time}")
+            Timer(WAIT_TIMER, PROCESSING_TIME, now + self.longest_wait, time).set(self._operator)
 
     def _pass_on(self, value: Any, time: int, flags: int) -> None:
-        task = self._task
-        before: tuple[int | None, Label | None] = task.at, task.label
-        task.at, task.label = time, REVISION if flags & REVISES else PLAIN
-        try:
-            self._counts[self._emitted] += 1
-            self._out(value)
-        finally:
-            task.at, task.label = before
+        self._counts[self._emitted] += 1
+        self._task.send((time, REVISION if flags & REVISES else PLAIN), self._out, value)
 
-    def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
-        for kept in self._inputs.take_withdrawn(name):
+    def _handle_timer(self, timer: Timer) -> None:
+        for kept in self._inputs.take_withdrawn(timer):
             if kept.data[0]:
-                self._note_change(kept.time)
-        self._release(self._inputs.take_final(timestamp))
-        if name.startswith(WAIT):
-            time = int(name.removeprefix(WAIT))
-            held = self._inputs.between(time, time)
+                self._notice_change(kept.time)
+        self._release(self._inputs.take_final(timer.time))
+        if timer.kind is WAIT_TIMER and timer.subject is not None:
+            held = self._inputs.between(timer.subject, timer.subject)
             for kept in held:
                 self._inputs.replace(kept, bytes([PASSED_ON]))
             self._release(held)
@@ -114,7 +94,7 @@ class Final(Builtin):
         """Emits held values. Each value is a unit that can fail separately."""
         for kept in held:
             if kept.data[0] != PASSED_ON:
-                self._run(self._operator, self._describe, self._release_one, kept)
+                self._run_unit(self._operator, self._describe, self._release_one, kept)
 
     def _release_one(self, kept: Input) -> None:
         self._pass_on(self._decode(kept), kept.time, kept.data[0])
@@ -126,7 +106,7 @@ class Final(Builtin):
             value = repr(kept.data[1:])
         return Unit("result", self._operator.uid, None, f"a result of {moment(kept.time)}", {"result": value}, kept.time)
 
-    def _note_wait(self, time: int) -> None:
+    def _notice_wait(self, time: int) -> None:
         """Warns about the first result that has to wait because the clock, not the data, closed the result's window."""
         if "final-waits" not in self._tally.notices:
             self._tally.notice("final-waits", (
@@ -134,7 +114,7 @@ class Final(Builtin):
                 "complete. If the input stops, the last results wait for ever. To pass them on, give final() a longest wait"
             ))
 
-    def _note_change(self, time: int) -> None:
+    def _notice_change(self, time: int) -> None:
         remedy = "raise or remove the longest wait of final()"
         if self.for_sink:
             remedy = "raise pipeline.max-idle-lag, or put final() before the sink"

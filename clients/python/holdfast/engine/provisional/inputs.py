@@ -1,18 +1,21 @@
-"""How windows and joins withdraw their results, and store provisional inputs separately
-(rules U1 to U3 of docs/internals/model/README.md).
-"""
+"""Keeps the provisional inputs of an operator apart from its final state."""
 
 from __future__ import annotations
 
 import struct
-from collections import Counter
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple, cast
 
 from holdfast.descriptors import MapStateDescriptor
-from holdfast.engine.records.stamps import ORIGIN_BYTES, Label, Place, Stamp, Withdrawal, origin_of
+from holdfast.engine.chain.operators import Operator
+from holdfast.engine.records.stamps import ORIGIN_BYTES, Label
 from holdfast.errors import StateError
-from holdfast.timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING
+from holdfast.state import MapState
+from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME, PENDING
+
+from .edition import edition_of
+from .index import ENTRY_BYTES, Index
+from .timer import DROP_TIMER, Timer
 
 INPUTS = "provisional-inputs"
 """The map in which an operator keeps the provisional inputs of a key. Its entries are, in big endian:
@@ -22,69 +25,11 @@ INPUTS = "provisional-inputs"
 
 The OVERFLOW entry holds the latest timestamp of any input for which there was no room."""
 OVERFLOW = b"\0"
-INPUT_TIMERS, DROP_TIMERS = "input:", "drop:"
-"""Prefixes of timer names. INPUT_TIMERS is followed by an origin. Such a timer fires when that origin's inputs are final.
-DROP_TIMERS is followed by TIME:ORIGIN:VERSION. Such a timer removes withdrawn inputs at the end of the batch."""
-FIRST_PURGE = 1024  # origins in an index
-ENTRY_BYTES = 128  # the overhead of an input or its timer in state
 SIGN = 1 << 63
 
 _KEY = struct.Struct(f">Q{ORIGIN_BYTES}sI")
 _HEAD = struct.Struct(">QI")
 _TIME = struct.Struct(">q")
-
-
-class Results:
-    """Stamps and withdraws the results of an operator. This class stores nothing: a result's origin is derived from the result's
-    key and place, and versions only increase. Withdrawing a result that was never emitted is harmless."""
-
-    def __init__(self, operator: Any) -> None:
-        self._operator, self._task = operator, operator.task
-        self.stamps: bool = self._task is not None and self._task.withdraws and operator.flow.stamps
-        """Whether any operator downstream needs stamps."""
-        self._unstamped_through = self._task.unstamped_through.get(operator.uid, BEGIN_OF_TIME) if self.stamps else END_OF_TIME
-        self.stale: list[Withdrawal] = []
-        """The withdrawals that `end` will emit. Each record or timer first clears this list, in case the previous record or timer
-        has failed.
-        """
-
-    def may_change(self, time: int) -> bool:
-        """Reports whether a first result with the given timestamp needs a stamp, because the operator may still change the
-        result.
-        """
-        return self.stamps and min(time + self._operator.flow.own_lag, END_OF_TIME) > self._operator.time.final_through
-
-    def can_stamp(self, time: int) -> bool:
-        """Reports whether a result can get a stamp. A result cannot get a stamp if an earlier version of the program has emitted
-        that result unstamped.
-        """
-        return time > self._unstamped_through
-
-    def label(self, place: Place, revision: bool, requested: bool = False) -> Label:
-        """Returns the label for the next version of a result of the current key."""
-        return Label(Stamp(self._origin(place), self._task.copy.arrival(), requested), revision)
-
-    def withdraw(self, place: Place, time: int) -> None:
-        """Withdraws all results that the current key has emitted for a place, such as a window. The withdrawal is emitted by
-        `end`, so it follows any replacement result.
-        """
-        if self.can_stamp(time):
-            self.stale.append(Withdrawal(Stamp(self._origin(place), self._task.copy.arrival(), withdrawal=True), time))
-
-    def _origin(self, place: Place) -> bytes:
-        return origin_of(self._operator.uid, self._operator.encoded_key(), place)
-
-    def end(self) -> None:
-        """Emits the withdrawals of the current record or timer."""
-        task, uid = self._task, self._operator.uid
-        tally = task.totals.of(uid)
-        tap = task.samples.tap(tally.output())
-        stale, self.stale = self.stale, []
-        for withdrawal in stale:
-            task.totals.counts[tally.withdrawn] += 1
-            if tap.is_open:
-                tap.add(f"(the earlier result of {self._operator.current_key()!r:.60} is withdrawn)", withdrawal.time)
-            task.withdrawals.pass_on(uid, withdrawal)
 
 
 class Input(NamedTuple):
@@ -114,100 +59,22 @@ class Admission(NamedTuple):
 FINAL, LATE, OUTDATED = Admission(), Admission(late=True), Admission(outdated=True)
 
 
-class Index:
-    """Maps each origin to the subtask's keys that hold inputs from that origin. The index is needed because a withdrawal has no
-    key. The index is not stored: each attempt rebuilds it from the timers of the inputs, so it is correct even after a rescale.
-    The index may list keys whose inputs are already gone."""
-
-    def __init__(self, operator: Any) -> None:
-        self._operator, self._time = operator, operator.time
-        self._holders: dict[bytes, list[tuple[Any, int]]] = {}  # keys in the working copy's form, with the times of the inputs
-        self._loaded, self._latest, self._purge_at = False, BEGIN_OF_TIME, FIRST_PURGE
-        self._bytes: Counter[int] = Counter()  # the approximate stored size of the inputs, by timestamp
-        self._used, self._freed_through = 0, BEGIN_OF_TIME
-
-    def load(self) -> None:
-        if self._loaded:
-            return
-        for time, name, key in self._operator.task.time.stored_timers(self._operator, DATA_TIME):
-            if name.startswith(INPUT_TIMERS):
-                self._note(bytes.fromhex(name.removeprefix(INPUT_TIMERS)), key, time)
-                self.count(time, ENTRY_BYTES)
-        self._loaded = True
-
-    def count(self, time: int, size: int) -> None:
-        """Adjusts the recorded size of the inputs at the given timestamp. The number of bytes may be negative."""
-        self._bytes[time] += size
-        self._used += size
-
-    def has_room(self) -> bool:
-        """Reports whether there is room for more provisional inputs. Those inputs may use only half of a state's size limit,
-        because after a burst of results the node's warning could come too late.
-        """
-        task, passed = self._operator.task, self._time.passed
-        if passed > self._freed_through:
-            self._freed_through = passed
-            self._used -= sum(self._bytes.pop(time) for time in list(self._bytes) if time <= passed)
-        return bool(task.time.has_room and (not task.max_state_bytes or self._used < task.max_state_bytes // 2))
-
-    def is_empty(self) -> bool:
-        """Reports whether no key has provisional inputs left."""
-        self.load()
-        return bool(self._latest <= self._time.passed)
-
-    def add(self, origin: bytes, time: int) -> None:
-        """Notes that the current key has inputs of an origin, and sets the timer for those inputs."""
-        if len(self._holders) >= self._purge_at:
-            self._purge()
-        self._note(origin, self._operator.held_key(), time)
-        self._time.set_timer(DATA_TIME, time, INPUT_TIMERS + origin.hex())
-
-    def remove(self, origin: bytes, time: int) -> None:
-        """Undoes `add`."""
-        key = self._operator.held_key()
-        if (undo := self._operator.task.undo) is not None:
-            undo.steps.append((self._note, (origin, key, time)))
-        if others := [holder for holder in self._holders.pop(origin, ()) if holder != (key, time)]:
-            self._holders[origin] = others
-        self._time.delete_timer(DATA_TIME, time, INPUT_TIMERS + origin.hex())
-
-    def _note(self, origin: bytes, key: Any, time: int) -> None:
-        self._holders.setdefault(origin, []).append((key, time))
-        self._latest = max(self._latest, time)
-
-    def _purge(self) -> None:
-        passed = self._time.passed
-        self._holders = {origin: holders for origin, holders in self._holders.items() if max(at for _, at in holders) > passed}
-        self._purge_at = max(FIRST_PURGE, 2 * len(self._holders))
-
-    def withdraw(self, withdrawal: Withdrawal) -> None:
-        """Sets a timer for each key that has inputs of the origin. The timers carry out the withdrawal. Timers are used because
-        the state for all the timers' keys is fetched in one request, and because checkpoints include timers."""
-        self.load()
-        origin, version = withdrawal.stamp[:2]
-        for key, time in self._holders.get(origin, ()):
-            if time > self._time.passed:
-                self._time.set_pending_timer(key, f"{DROP_TIMERS}{time}:{origin.hex()}:{version}")
-
-
-def is_input_timer(domain: Any, name: str) -> bool:
-    """Reports whether a timer exists only to manage provisional inputs."""
-    return domain is DATA_TIME and name.startswith((INPUT_TIMERS, DROP_TIMERS))
-
-
 class Inputs:
     """Stores the provisional inputs of an operator separately until those inputs are final. The methods apply to the current key.
     """
 
-    def __init__(self, operator: Any, declares: bool = True) -> None:
+    def __init__(self, operator: Operator, declares: bool = True) -> None:
         """An operator that receives no provisional values declares this state only if an earlier version of the program declared
         it.
         """
         self._operator, self._task, self._time = operator, operator.task, operator.time
         declare = operator.keyed_state if operator.flow.provisional else operator.former_state
-        self._map: Any = declare(MapStateDescriptor(INPUTS, bytes, key_type=bytes)) if declares else None
-        self.exist: bool = self._map is not None and self._task is not None
-        self.expected: bool = self.exist and self._task.withdraws and bool(operator.flow.provisional)
+        state = declare(MapStateDescriptor(INPUTS, bytes, key_type=bytes)) if declares else None
+        self._map = cast("MapState[bytes, bytes]", state)
+        self.exist = state is not None and operator.running
+        """Whether the job has the state. If not, every value is final or late."""
+        self.expected = self.exist and bool(edition_of(operator).flow_of(operator).provisional)
+        """Whether new provisional values can arrive."""
         self._index = Index(operator)
         if self.exist:
             self._task.withdrawals.takers[operator.uid] = self._index.withdraw
@@ -238,7 +105,8 @@ class Inputs:
 
     def keep(self, admitted: Admission, data: bytes | None) -> bool:
         """Stores a provisional value. If there is no room, or no data, it returns False, and the value counts as final."""
-        new: Any = admitted.provisional
+        new = admitted.provisional
+        assert new is not None
         if data is None or not self._has_room(len(data) + ENTRY_BYTES) or not (admitted.replaced or self._index.has_room()):
             self._overflow(new.time)
             return False
@@ -340,13 +208,12 @@ class Inputs:
             self._index.count(kept.time, -len(kept.data) - ENTRY_BYTES)
             self._index.remove(kept.origin, kept.time)
 
-    def take_withdrawn(self, name: str) -> list[Input]:
-        """If the given timer is a withdrawal timer, removes and returns the inputs that the timer withdraws."""
-        if not (self.exist and name.startswith(DROP_TIMERS)):
+    def take_withdrawn(self, timer: Timer) -> list[Input]:
+        """Removes and returns the inputs that a timer withdraws, if it is a DROP timer."""
+        if not self.exist or timer.kind is not DROP_TIMER or timer.subject is None:
             return []
-        time, origin, version = name.removeprefix(DROP_TIMERS).split(":")
-        first = self._get(_KEY.pack(int(time) + SIGN, bytes.fromhex(origin), 0))
-        return [] if first is None or first.version > int(version) else self._take_origin(first)
+        first = self._get(_KEY.pack(timer.subject + SIGN, timer.origin, 0))
+        return [] if first is None or first.version > timer.version else self._take_origin(first)
 
     def take_final(self, timestamp: int) -> list[Input]:
         """Removes and returns the inputs that are final as of the timer's timestamp."""

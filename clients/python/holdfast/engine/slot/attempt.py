@@ -15,9 +15,10 @@ from typing import Any, Protocol
 from holdfast._proto import cluster_pb2 as cluster
 from holdfast._proto import error_pb2 as errors
 from holdfast._proto import operator_pb2 as pb
+from holdfast.engine.chain.firing import PAGE
 from holdfast.engine.chain.stages import PIECE
 from holdfast.engine.chain.task import Task
-from holdfast.engine.chain.timekeeper import PAGE, Due
+from holdfast.engine.chain.timerqueue import Due
 from holdfast.engine.reading.poller import Batch, Poller
 from holdfast.engine.reading.positions import ends_within
 from holdfast.engine.records.failures import failure, fitted

@@ -10,7 +10,8 @@ from typing import Any
 
 from holdfast._proto import operator_pb2 as pb
 from holdfast.engine.chain.task import Task
-from holdfast.engine.chain.timekeeper import Due, Timekeeper
+from holdfast.engine.chain.timekeeper import Timekeeper
+from holdfast.engine.chain.timerqueue import Due
 from holdfast.engine.reading.poller import Batch, Poller
 from holdfast.engine.reading.positions import Split
 from holdfast.engine.state.workingcopy import Request, Table
@@ -152,7 +153,7 @@ class EventTime:
         self._passed: pb.WatermarkPassed | None = None  # the newest
         self._advancing = False  # set while the timers of a watermark fire
         self._keeper.events = inbox.events
-        self._keeper.notice = lambda: inbox.put(None, "timers")
+        self._keeper.on_overdue = lambda: inbox.put(None, "timers")
 
     def attend(self) -> None:
         """Fires due processing-time timers, and handles the watermarks of a source, which may apply between any two records."""

@@ -1,17 +1,17 @@
-"""Where provisional results and their withdrawals go in a job (rules U1, U2 and U6 of docs/internals/model/README.md)."""
+"""Where provisional results and their withdrawals go in a job (docs/internals/timing.md)."""
 
 from __future__ import annotations
 
 import dataclasses
-from collections import defaultdict
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from holdfast._proto import job_pb2 as job
-from holdfast.engine.records.stamps import Withdrawal
+
+if TYPE_CHECKING:
+    from .graph import Input, Node
 
 MOST_LAG = 1 << 60  # ms
-Take = Callable[[Withdrawal], None]
 
 
 @dataclasses.dataclass
@@ -29,81 +29,82 @@ class Flow:
     any_order: bool = False  # the order of its output changes only the order in which sinks append rows
 
 
-def _kind(node: Any) -> Any:
-    return node.flow.definition and node.flow.definition.kind
+def _kind(node: Node) -> job.OperatorKind | None:
+    return None if node.flow.definition is None else node.flow.definition.kind
 
 
-def _closes_by_event_time(definition: job.OperatorDefinition | None) -> bool:
+def has_event_windows(definition: job.OperatorDefinition | None) -> bool:
+    """Reports whether a definition is that of an event-time window or window join."""
     if definition is None or not definition.HasField("windows"):
         return False
     return not (definition.windows.count or definition.windows.processing_time)
 
 
-def _goes_by_event_time(node: Any) -> bool:
+def _uses_event_time(node: Node) -> bool:
     others = job.OPERATOR_KIND_INTERVAL_JOIN, job.OPERATOR_KIND_TABLE_JOIN_AS_OF, job.OPERATOR_KIND_BUILT_IN
-    return _closes_by_event_time(node.flow.definition) or _kind(node) in others
+    return has_event_windows(node.flow.definition) or _kind(node) in others
 
 
-def _is_stateless(node: Any) -> bool:
+def _is_stateless(node: Node) -> bool:
     return bool(node.inputs) and not (node.keyed() or node.flow.opaque or node.elsewhere)
 
 
-def passes_on(node: Any, given: Any) -> bool:
+def passes_on(node: Node, edge: Input) -> bool:
     """Reports whether the stamps and withdrawals of an input are passed on to the operator's output."""
-    return _is_stateless(node) or _kind(node) == job.OPERATOR_KIND_TABLE_JOIN and not given.table
+    return _is_stateless(node) or _kind(node) == job.OPERATOR_KIND_TABLE_JOIN and not edge.table
 
 
-def _takes_any_order(node: Any, given: Any) -> bool:
+def _takes_any_order(node: Node, edge: Input) -> bool:
     """Reports whether the order of an input changes only the order in which sinks append rows."""
     if node.sink is not None:
         return bool(getattr(node.sink, "appends", bool)())
-    return node.flow.any_order and (node.serves is not None or passes_on(node, given))
+    return node.flow.any_order and (node.serves is not None or passes_on(node, edge))
 
 
-def is_provisional(given: Any) -> bool:
+def is_provisional(edge: Input) -> bool:
     """Reports whether the values of an input can be provisional. The operator that emits the values must have been planned."""
-    node, definition = given.node, given.node.flow.definition
-    if given.tag and definition is not None:  # late records
+    node, definition = edge.node, edge.node.flow.definition
+    if edge.tag and definition is not None:  # late records
         return False
-    if _closes_by_event_time(definition) or _kind(node) in (job.OPERATOR_KIND_TABLE_JOIN_AS_OF, job.OPERATOR_KIND_BUILT_IN):
+    if has_event_windows(definition) or _kind(node) in (job.OPERATOR_KIND_TABLE_JOIN_AS_OF, job.OPERATOR_KIND_BUILT_IN):
         return True
-    if _kind(node) == job.OPERATOR_KIND_INTERVAL_JOIN:
+    if definition is not None and definition.kind == job.OPERATOR_KIND_INTERVAL_JOIN:
         return bool(definition.left_outer or node.flow.provisional)
     return any(before.provisional and passes_on(node, before) for before in node.inputs)
 
 
-def plan(node: Any, strict: bool) -> None:
+def plan(node: Node, strict: bool) -> None:
     """Determines which inputs of an operator are provisional. The inputs must already have been planned."""
     flow, definition = node.flow, node.flow.definition
-    for given in node.inputs:
-        given.provisional = is_provisional(given)
-    flow.provisional = frozenset(given.argument for given in node.inputs if given.provisional)
-    timed = [given.node.flow for given in node.inputs if not (given.table and _kind(node) == job.OPERATOR_KIND_TABLE_JOIN)]
+    for edge in node.inputs:
+        edge.provisional = is_provisional(edge)
+    flow.provisional = frozenset(edge.argument for edge in node.inputs if edge.provisional)
+    timed = [edge.node.flow for edge in node.inputs if not (edge.table and _kind(node) == job.OPERATOR_KIND_TABLE_JOIN)]
     timed += [node.follows.flow] if node.follows is not None else []
     flow.lag = min(max((before.lag + before.own_lag for before in timed), default=0), MOST_LAG)
     if definition is None:
         return
-    flow.takes_withdrawals = _closes_by_event_time(definition) or not definition.HasField("windows")
+    flow.takes_withdrawals = has_event_windows(definition) or not definition.HasField("windows")
     flow.own_lag = min(definition.allowed_lateness_ms, MOST_LAG)
     expects_provisional = flow.provisional or node.built_in is not None  # the nodes expect every input to be provisional
-    if definition.windows.gap_ms and _closes_by_event_time(definition) and (not strict or expects_provisional):
+    if definition.windows.gap_ms and has_event_windows(definition) and (not strict or expects_provisional):
         flow.own_lag += 1  # a value right after a session's last millisecond still joins the session
 
 
-def route(nodes: Sequence[Any]) -> None:
+def route(nodes: Sequence[Node]) -> None:
     """Finds the inputs whose stamps a later operator needs. Count windows and processing-time windows need stamps to distinguish
     a new result from a revision that has passed through a keyed function. Also finds the outputs whose order does not matter."""
     for node in reversed(nodes):
         flow = node.flow
-        flow.stamps = any(given.stamped for _, given in node.consumers)
+        flow.stamps = any(edge.stamped for _, edge in node.consumers)
         flow.any_order = bool(node.consumers) and all(_takes_any_order(*consumer) for consumer in node.consumers)
-        for given in node.inputs:
-            needed = flow.takes_withdrawals or flow.definition is not None or flow.stamps and passes_on(node, given)
-            given.stamped = given.provisional and needed
-            given.node.flow.feeds_event_time |= flow.feeds_event_time or _goes_by_event_time(node)
+        for edge in node.inputs:
+            needed = flow.takes_withdrawals or flow.definition is not None or flow.stamps and passes_on(node, edge)
+            edge.stamped = edge.provisional and needed
+            edge.node.flow.feeds_event_time |= flow.feeds_event_time or _uses_event_time(node)
 
 
-def notice(nodes: Sequence[Any], strict: bool) -> str:
+def notice(nodes: Sequence[Node], strict: bool) -> str:
     """Returns a warning about the first operator that can receive provisional results but cannot withdraw them, or ""."""
     early = any(node.flow.definition is not None and node.flow.definition.early_results_ms for node in nodes)
     for node in nodes:
@@ -115,32 +116,3 @@ def notice(nodes: Sequence[Any], strict: bool) -> str:
                 "new value. To give it each result once, put final() before it"
             )
     return ""
-
-
-class Routes:
-    """The paths of withdrawals through a chain."""
-
-    def __init__(self) -> None:
-        self.takers: dict[str, Take] = {}  # keyed by operator uid; called without a current key
-        self._from: defaultdict[str, list[Take]] = defaultdict(list)
-
-    def add(self, uid: str, take: Take) -> None:
-        """Adds a consumer of an operator."""
-        self._from[uid].append(take)
-
-    def into(self, node: Any, given: Any) -> Take:
-        """Returns the function that handles the withdrawals for an input of an operator in the chain."""
-        passes = passes_on(node, given)
-
-        def take(withdrawal: Withdrawal) -> None:
-            if taker := self.takers.get(node.uid):
-                taker(withdrawal)
-            if passes:
-                self.pass_on(node.uid, withdrawal)
-
-        return take
-
-    def pass_on(self, uid: str, withdrawal: Withdrawal) -> None:
-        """Passes a withdrawal to all consumers of an operator."""
-        for take in self._from[uid]:
-            take(withdrawal)

@@ -1,0 +1,136 @@
+"""The operator for joins with the newest rows of a table."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from holdfast._proto import job_pb2 as job
+from holdfast.changes import Change, applied
+from holdfast.descriptors import MapStateDescriptor, ValueStateDescriptor
+from holdfast.engine.provisional.mark import REVISION_MARK, label_of, mark_of
+from holdfast.engine.provisional.timer import FOR_INPUTS, PHASE_NAME, Timer
+from holdfast.engine.records.stamps import Label
+from holdfast.functions import RuntimeContext
+from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME, EVENT_TIME, PENDING
+
+from .join import LEFT, LEFT_SIDE, RIGHT, RIGHT_SIDE, JoinOperator, move_values, table_definition
+from .values import SIGN, Values
+
+REVISION_FLAG = SIGN  # in the number of a waiting value that is a revision
+REMEMBERED_MISSES = 4096
+
+
+class TableJoin(JoinOperator):
+    """Joins each value with the newest row for the value's key. While the table is read, at the start of each attempt, the values
+    wait.
+
+    The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through. A provisional
+    row stays among the provisional inputs until another row replaces it, because the table does not hold back data time."""
+
+    waits_for_tables = True
+
+    def definition(self) -> job.OperatorDefinition:
+        return table_definition(job.OPERATOR_KIND_TABLE_JOIN, self._join)
+
+    def _open_states(self, runtime_context: RuntimeContext) -> None:
+        value_type, row_type = self._join.types
+        self._waiting = Values(runtime_context.get_map_state, value_type, LEFT)
+        self._row = runtime_context.get_map_state(MapStateDescriptor(RIGHT, row_type, key_type=bool))  # with the one entry True
+        self._misses: set[Any] = set()  # recent keys whose values found no row, used only for a warning
+        self._former_waiting = Values(self._operator.former_state, value_type, "waiting")
+        self._former_row = self._operator.former_state(ValueStateDescriptor("row", row_type))
+        self._has_former = self._former_row is not None or self._former_waiting.exists()
+
+    def process_element1(self, value: Any) -> None:
+        if self._has_former:
+            self._migrate()
+        if self._time.loading:
+            self._wait(value, self._task.timestamp() or 0, self._label(1))
+            self._time.set_timer(EVENT_TIME, PENDING, PHASE_NAME)
+        elif (row := self._row.get(True)) is not None or self._record_miss():
+            self._pair(value, row)  # the record has only this pair, so it fails as a record
+
+    def _wait(self, value: Any, time: int, label: Label | None) -> None:
+        admitted, revision = self._inputs.admit(label, time), label is not None and label.revision
+        if admitted.outdated:
+            return
+        if admitted.provisional and self._inputs.keep(admitted, bytes([LEFT_SIDE, mark_of(label)]) + self._waiting.encode(value)):
+            return
+        self._waiting.append(time, value, REVISION_FLAG if revision else 0)
+
+    def _track_origin(self, label: Label | None) -> bool:
+        """Records the origin of the current row, so that a withdrawal of that origin deletes the row. The origin of the previous
+        row is forgotten. Returns False if the row is outdated.
+        """
+        stamp, former = label and label.stamp, self._inputs.between(END_OF_TIME, END_OF_TIME)
+        if stamp and former and former[0].origin == stamp.origin and former[0].version > stamp.version:
+            return False
+        self._inputs.forget(former)
+        if (admitted := self._inputs.admit(label, END_OF_TIME)).provisional:
+            self._inputs.keep(admitted, bytes([RIGHT_SIDE]))
+        return True
+
+    def process_element2(self, value: Any) -> None:
+        if self._operator.keys.has_null and self._operator.current_key() is None:  # it matches nothing
+            return
+        self._migrate()
+        if self._inputs.exist and not self._track_origin(self._label(2)):
+            return
+        row = applied(value, self._row.get(True)) if type(value) is Change else self._join.row(value)
+        if self._join.from_files and self._time.loading and row is not None:
+            self._notice_repeated_key()
+        self._row.put(True, row)
+        if self._misses and row is not None and self._operator.held_key() in self._misses:
+            self._notice_row_after_value()
+
+    def _record_miss(self) -> bool:
+        """Remembers that a value of the current key has found no row. Returns whether the value is emitted anyway."""
+        if len(self._misses) == REMEMBERED_MISSES:
+            self._misses.clear()
+        self._misses.add(self._operator.held_key())
+        return self._join.left
+
+    def _notice_repeated_key(self) -> None:
+        if "repeated-key" not in self._tally.notices and self._row.get(True) is not None:
+            self._tally.notice("repeated-key", (
+                f"the table's files have several rows with the key {self._operator.current_key()!r:.60}. Unlike a join in SQL, a "
+                "table join keeps only the last of them. If you need them all, make the other stream the table"
+            ))
+
+    def _notice_row_after_value(self) -> None:
+        if "row-after-value" not in self._tally.notices:
+            self._tally.notice("row-after-value", (
+                f"a row of the key {self._operator.current_key()!r:.60} came after a value of that key had found no row. A table "
+                "join does not join such a value again. An as-of join waits for the rows up to a value's time, and an interval "
+                "join also for later ones"
+            ))
+
+    def _handle_timer(self, timer: Timer) -> None:
+        self._migrate()
+        if timer.kind in FOR_INPUTS:
+            self._inputs.take_final(timer.time)
+            if (withdrawn := self._inputs.take_withdrawn(timer)) and withdrawn[0].data[0] == RIGHT_SIDE:
+                self._inputs.forget(withdrawn)
+                self._row.remove(True)
+            return
+        for time, number, value in self._waiting.take_some():
+            self._release(label_of(REVISION_MARK if number >= REVISION_FLAG else 0), value, time)
+        if self._waiting.first_time() is not None:  # between two timers the output can leave, and a checkpoint can be cut
+            self._time.set_timer(EVENT_TIME, PENDING, PHASE_NAME)
+            return
+        waiting = self._inputs.between(BEGIN_OF_TIME, END_OF_TIME - 1)
+        self._inputs.forget(waiting)
+        for kept in waiting:
+            self._release(label_of(kept.data[1], kept), self._waiting.decode(kept.data[2:]), kept.time)
+
+    def _release(self, label: Label, value: Any, time: int) -> None:
+        """Joins a value that has waited."""
+        if (row := self._row.get(True)) is not None or self._record_miss():
+            self._join_pair(value, row, (time, label))
+
+    def _migrate(self) -> None:
+        """Moves the key's data from the states of earlier releases to the current states."""
+        if self._former_row is not None and (row := self._former_row.value()) is not None:
+            self._row.put(True, row)
+            self._former_row.clear()
+        move_values(self._former_waiting, self._waiting)
