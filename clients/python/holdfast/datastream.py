@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from copy import copy
 from dataclasses import replace
-from typing import Any, TextIO
+from typing import Any, TextIO, TypeVar
 
 from ._proto import job_pb2 as job
 from .asynccalls import AsyncMap
@@ -17,16 +18,17 @@ from .engine.aggregate.rolling import Position, Rolling, by_field, of_field
 from .engine.chain.builtin import Builtin
 from .engine.chain.calls import ASYNC_CAPACITY, columns, each
 from .engine.chain.elsewhere import leave
-from .engine.chain.graph import Graph, Input, Node, check_parallelism, follows_state, source_nodes
+from .engine.chain.graph import KEYED, Graph, Input, Node, check_parallelism, follows_state, source_nodes
 from .engine.chain.nodeoperators import BuiltInCall, add_built_in
 from .engine.chain.operators import Operator
-from .engine.chain.resultflow import is_provisional, plan
+from .engine.chain.resultflow import is_provisional, needs_hold, plan
 from .engine.chain.shortcuts import shortcuts_of
 from .engine.chain.stages import Stage
 from .engine.chain.streamtypes import as_dataclass, check_field, result_of, result_of_join, table_row
 from .engine.chain.task import Task
 from .engine.edgecodec.crossing import Crossing, Pickled, Typed, arrived
-from .engine.provisional.hold import Hold
+from .engine.provisional.consumers import consumer_of
+from .engine.provisional.hold import Consumer, Hold
 from .engine.provisional.shortcuts import FastHold
 from .engine.statecodec.codec import SCALARS
 from .engine.statecodec.keys import declared_type
@@ -40,6 +42,8 @@ from .policies import Errors, RecordErrors, checked
 from .timewindows import Duration, milliseconds
 from .watermarks import WatermarkStrategy
 from .windowedstream import WindowAssigner, WindowedStream, count_windows
+
+_Stream = TypeVar("_Stream", bound="DataStream")
 
 
 class DataStream:
@@ -187,11 +191,24 @@ class DataStream:
         window during a pause in the input. `final` holds such a value for as long as necessary, and drops any value that is
         withdrawn. After `longest_wait`, a value is emitted anyway. If the result changes later, the new version is emitted too,
         and the job reports the late change. At the end of the input, `final` emits all remaining values. Values are held as
-        pickles, unless `returns` has declared their type."""
+        pickles, unless `returns` has declared their type.
+
+        Time waits too: the watermark of the functions after `final` follows the records and not the clock, for up to
+        `longest_wait`. So their timers raise no false alarm when the input pauses. For that, `final` may follow a source."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
-        final = self._final(FastHold(self._stored_form(), wait), uid)
+        final = self._hold(FastHold(self._stored_form()), uid, wait)
         final._node.row_type = self._type()
         return final
+
+    def with_revisions(self: _Stream) -> _Stream:
+        """Returns this stream for a keyed function, an asynchronous call or a count window that wants each version of a result at
+        once, such as one that reads `TimeWindow.is_revision`. The request lasts through `key_by` and stateless functions.
+
+        Without it, these operators get each result of a window or a join once, when it is final or has waited for the job's max
+        idle lag. Early results, and those within the allowed lateness, never wait."""
+        stream = copy(self)
+        stream._inputs = [replace(given, revisions=True) for given in self._inputs]
+        return stream
 
     def _stored_form(self) -> Crossing:
         """Returns how an operator stores the values: as pickles, unless `returns` has declared their type."""
@@ -199,18 +216,19 @@ class DataStream:
         declared = all(given.tag or given.node.type for given in self._inputs)
         return Typed(self._node.uid, type_) if type_ is not None and declared else Pickled(self._node.uid)
 
-    def _final(self, function: Hold, uid: str, crossing: Crossing | None = None) -> DataStream:
-        inputs = [
+    def _hold(self, function: Hold, uid: str, longest_wait: int = 0, crossing: Crossing | None = None) -> DataStream:
+        inputs = self._inputs if function.in_order else [
             replace(
                 given, partitioning=job.PARTITIONING_HASH, partitioner=None, key_type="bytes", key_class=bytes, by_origin=True,
                 crossing=crossing or given.crossing,
             )
             for given in self._without_keys()
         ]
-        final = operate(self._env, "KeyedProcess", function, uid, inputs)
-        final._node.name = f"Final: {final._node.uid}"
-        final._node.flow.takes_withdrawals = True
-        return final
+        held = operate(self._env, "KeyedProcess", function, uid, inputs)
+        held._node.name = f"Final: {held._node.uid}"
+        held._node.flow.takes_withdrawals = True
+        held._node.flow.hold = job.Hold(longest_wait_ms=longest_wait, implicit=function.is_implicit)
+        return held
 
     def get_side_output(self, tag: OutputTag) -> DataStream:
         """Returns the stream of the values that this process function yields with the tag."""
@@ -244,7 +262,8 @@ class DataStream:
         sent as JSON, for which you can pass `dict`. `states` are the function's keyed states, which are kept when a new version
         of the other program takes over. With `timers`, the function may also set timers. If the stream's keys come from a
         function, give their `key_type`."""
-        node, back = leave(self._env, self._inputs, uid, takes, gives, states, key_type, timers)
+        inputs = _with_holds(self._env, self._inputs, Consumer.FUNCTION, uid) if isinstance(self, KeyedStream) else self._inputs
+        node, back = leave(self._env, inputs, uid, takes, gives, states, key_type, timers)
         return _Returned(operate(self._env, "Map", _same, f"{uid}-output", [back]), node)
 
     def union(self, *streams: DataStream) -> DataStream:
@@ -361,7 +380,7 @@ class DataStream:
         rows = operate(self._env, "Map", serialize, f"{sink.uid}-rows", self._without_keys())
         rows._node.name = f"Serialize: {sink.uid}"
         codec = RowsCrossing(rows._node.uid)
-        final = rows._final(FastHold(codec, for_sink=True), f"{sink.uid}-final", codec)
+        final = rows._hold(FastHold(codec, Consumer.APPENDING_SINK), f"{sink.uid}-final", crossing=codec)
         rows._node.serves = final._node.serves = sink
         return final
 
@@ -651,6 +670,19 @@ def _add_outlet(sink: ConnectorSink, nodes: list[Node]) -> None:
     first.build = build_with_outlet
 
 
+def _with_holds(env: Graph, inputs: list[Input], consumer: Consumer, uid: str) -> list[Input]:
+    """Returns the inputs for an operator that cannot take a value back, with a hold in each one that needs it."""
+
+    def held(given: Input) -> Input:
+        part = DataStream(env, given.node, [replace(given, argument=0)])
+        function = FastHold(part._stored_form(), consumer, in_order=given.partitioning in KEYED)
+        hold = part._hold(function, env.free_uid(f"{uid}-hold"))._node
+        hold.holds_for_operator = True
+        return replace(given, node=hold, tag=None)
+
+    return [held(given) if needs_hold(given) else given for given in inputs]
+
+
 def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input]) -> DataStream:
     """Adds an operator with a function."""
     for given in inputs:
@@ -660,6 +692,8 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
     node = Node(uid, f"{kind}: {uid}", function=function, named_after=name)
     node.flow.definition = function.definition() if isinstance(function, Builtin) else None
     node.flow.opaque = isinstance(function, AsyncMap)
+    if (consumer := consumer_of(node, inputs)) is not None:
+        inputs = _with_holds(env, inputs, consumer, uid)
     env.add(node).read(inputs)
     plan(node, strict=False)  # enough to tell whether a sink after it needs `final`
 

@@ -27,7 +27,7 @@ from .engine.job.execution import Execution, log_to_stderr
 from .engine.job.recorderrors import Policies
 from .engine.job.release import complete
 from .engine.job.uids import judge, numbered, renamed
-from .engine.provisional.hold import DEFAULT_MAX_IDLE_LAG, Hold
+from .engine.provisional.consumers import settle_holds
 from .engine.slot.attempt import Program
 from .engine.statecodec.migration import check_accepted
 from .engine.through.through import Ends, align, check_topics, strategies
@@ -144,7 +144,7 @@ class StreamExecutionEnvironment(Settings):
         settle(self._nodes, self._policies().sends_letters())
         settle_built_ins(self._nodes)
         align(self._nodes, self._parallelism)
-        self._settle_finals()
+        settle_holds(self._nodes, self._max_idle_lag, self.free_uid)
         nodes = [*self._nodes, *(self._letter_sinks(self._policies()) if letter_sinks else ())]
         uids = [node.uid for node in nodes]
         if again := {uid for uid in uids if uids.count(uid) > 1}:
@@ -170,20 +170,6 @@ class StreamExecutionEnvironment(Settings):
             node.source, node.sink = _for_exactly_once(node.source), _for_exactly_once(node.sink)
             if node.errors is not None:
                 node.errors = node.errors._replace(sink=_for_exactly_once(node.errors.sink))
-
-    def _settle_finals(self) -> None:
-        """Copies the program's settings for a sink to the operators that were added for that sink."""
-        for node in self._nodes:
-            if isinstance(node.function, Hold):
-                node.max_parallelism = node.max_parallelism or _key_groups(node.inputs[0].node)
-            if node.serves is None:
-                continue
-            node.errors = node.serves.errors
-            if isinstance(node.function, Hold):
-                node.parallelism = node.serves.parallelism
-                node.function.longest_wait = self._max_idle_lag or DEFAULT_MAX_IDLE_LAG
-            else:
-                node.parallelism = node.inputs[0].node.parallelism
 
     def _needs_checkpoints(self) -> bool:
         ends = [end for node in self._nodes for end in (node.source, node.sink, node.errors and node.errors.sink)]
@@ -241,7 +227,7 @@ class StreamExecutionEnvironment(Settings):
             check_accepted(spec, accepted)
             if spec.strict_time and not accepted.strict_time:
                 raise JobProgramError("the program asks for strict time, which the nodes do not support yet: upgrade them")
-            finals = any(isinstance(node.function, Hold) and not node.function.for_sink for node in self._nodes)
+            finals = any(node.flow.hold is not None and not node.flow.hold.implicit for node in self._nodes)
             if finals and _withdraws(spec) and not _withdraws(accepted):
                 raise JobProgramError("the program uses final(), which the nodes do not support yet: upgrade them")
             if _built_ins(accepted) != _built_ins(spec):
@@ -290,14 +276,6 @@ def _withdraws(spec: job.JobSpec) -> bool:
 
 def _built_ins(spec: job.JobSpec) -> list[str]:
     return [operator.uid for operator in spec.operators if operator.HasField("built_in")]
-
-
-def _key_groups(node: Node) -> int:
-    """Returns the max parallelism that the program has set for the nearest keyed operator at or upstream of this one, or 0.
-    `final` may share a chain with that operator."""
-    while node.inputs and not node.keyed():
-        node = node.inputs[0].node
-    return node.max_parallelism
 
 
 def _number(variable: str, default: int) -> int:

@@ -275,7 +275,8 @@ class StreamTest:
         """Advances the watermark, which fires the timers and windows that are due by then.
 
         `data_time` simulates a watermark that the clock has advanced, as during a pause of the producer, while the records have
-        only reached `data_time`. Values between the two times then revise the results of their windows."""
+        only reached `data_time`. Values between the two times then revise the results of their windows. Keyed functions after
+        those windows, and timers after `final`, wait until `data_time` catches up or `pass_time` ends their wait."""
         if data_time is not None and self._env.strict_time:
             raise JobProgramError("in strict time the clock does not move the watermark: leave data_time out")
         self._reached = max(self._reached, millis(time))
@@ -399,6 +400,7 @@ class StreamTest:
 
     def _keyed(self, uid: str) -> Operator:
         found = [operator for operator, _ in self._task.functions if operator.keyed and uid in ("", operator.uid)]
+        found = [operator for operator in found if operator.flow.hold is None] or found
         if len(found) != 1:
             known = ", ".join(operator.uid for operator, _ in self._task.functions if operator.keyed) or "none"
             raise JobProgramError(f"give the uid of one keyed function: {known}")

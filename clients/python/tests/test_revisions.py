@@ -146,7 +146,7 @@ def test_a_revision_passes_a_table_join_and_replaces_the_result_in_the_next_wind
 
 def test_a_revised_window_is_an_ordinary_value():
     keep = hf.stateful(last=hf.ValueStateDescriptor("last", hf.TimeWindow))(lambda window, last: [last.update(window), last.value()][1:])
-    test = StreamTest(lambda values: windows_of(values).count(lambda key, window, n: window).key_by(lambda window: window).flat_map(keep))
+    test = StreamTest(lambda values: windows_of(values).count(lambda key, window, n: window).key_by(lambda window: window).with_revisions().flat_map(keep))
     test.send("a", at=1)
     test.watermark(20, data_time=1)
     test.send("b", at=2)

@@ -10,6 +10,7 @@ from holdfast import (
     PostgresSink,
     StreamExecutionEnvironment,
     TumblingEventTimeWindows,
+    TumblingProcessingTimeWindows,
 )
 from holdfast.engine.chain import resultflow
 from holdfast.engine.window.contents import Contents
@@ -217,14 +218,18 @@ def test_the_longest_wait_passes_a_value_on_and_then_its_change():
 
 
 def test_what_a_keyed_function_makes_of_a_revision_is_late():
-    test = StreamTest(lambda words: sums(counts(words).key_by(lambda row: row[0]).map(lambda row: row, uid="same")))
+    test = StreamTest(lambda words: sums(counts(words).with_revisions().key_by(lambda row: row[0]).map(lambda row: row, uid="same")))
     test.send("a", "a", at=100)
     pause(test, 5000)
     test.send("a", at=200)
     test.end()
     assert test.output() == [("a", 0, 60_000, 2)]
     assert test.totals("sums")["late"] == 1
-    assert "'same'" in resultflow.notice(test._env._nodes, False)
+
+
+def test_a_window_in_processing_time_is_warned_of_revisions():
+    test = StreamTest(lambda words: sums(counts(words), TumblingProcessingTimeWindows.of(1000)))
+    assert "'sums'" in resultflow.notice(test._env._nodes, False)
 
 
 def test_a_value_right_after_the_last_millisecond_joins_a_session_at_any_pace():

@@ -51,6 +51,7 @@ class Input:
     tag: OutputTag | None = None  # of a side output
     crossing: Crossing | None = None  # the encoding of values from or for another program
     by_origin: bool = False  # it goes to `final()`, and the keys come from the stamps
+    revisions: bool = False  # the program has asked for each version of a result
     provisional: bool = False  # its values can be
     stamped: bool = False  # a downstream operator needs the stamps of the values
 
@@ -90,6 +91,7 @@ class Node:
     enter: Callable[[Task], None] | None = None  # builds the chain of a source whose records the program does not deserialize
     follows: Node | None = None  # for the source of a topic between two parts, the topic's sink
     serves: Node | None = None  # the sink that this operator serves, and whose settings it shares
+    holds_for_operator: bool = False  # it is the implicit hold of its only consumer, which is not a sink
     functions: tuple[job.FunctionKind, ...] = ()  # the kind of the program's function, for warnings about changes
     flow: Flow = dataclasses.field(default_factory=Flow)
 
@@ -216,6 +218,8 @@ class Node:
         if self.flow.definition is not None:
             spec.definition.CopyFrom(self.flow.definition)
             spec.definition.withdraws, spec.definition.data_time_lag_ms = True, self.flow.lag
+        if self.flow.hold is not None:
+            spec.hold.CopyFrom(self.flow.hold)
         if self.built_in is not None:
             spec.built_in.CopyFrom(self.built_in)
         if self.elsewhere is not None:

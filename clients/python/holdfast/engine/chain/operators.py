@@ -75,6 +75,8 @@ class Operator:
             self.states.append(job.StateDescriptor(name=DATA_TIME, kind=job.STATE_KIND_TIMERS, type="bytes"))
             if self.running:
                 self.time.attach_builtin(function, self.task.state_ids.get((self.uid, DATA_TIME)))
+        elif self.running and self.flow.time_wait:
+            self.task.time.wait_for_data(self)
         self.opened = True
 
     def former_state(self, descriptor: StateDescriptor) -> Any:

@@ -11,6 +11,7 @@ from holdfast.errors import StateError
 from holdfast.timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, EVENT_TIME, PENDING, Domain, TimeDomain
 
 from .builtin import OnTimer
+from .datawait import DataWait
 from .shortcuts import Series, Sweep
 from .timerkeys import read_timer, timer_key, timer_keys, type_name, type_of
 from .timerqueue import Group, Item, Timers
@@ -47,6 +48,7 @@ class OperatorTime:
         self.series: Series | None = None
         self.waiting: Waiting | None = None  # of a user function with event timers
         self.check_restored: Callable[[], None] = lambda: None  # of a window or a join
+        self.data_wait: DataWait | None = None  # of a user function after a hold
         self._builtin = False
         self._key_type: str | None = None  # the key type as timers name it, once a timer was set
         self._set_at_end: dict[Any, int] = {}  # by the keys
@@ -75,7 +77,7 @@ class OperatorTime:
         return self._task.timestamp()
 
     def watermark(self) -> int:
-        reached: int = max(self.reached, self._task.time.watermark)
+        reached: int = self.reached if self.data_wait else max(self.reached, self._task.time.watermark)
         return reached if self.waiting is None else self.waiting.watermark(reached)
 
     def processing_time(self) -> int:

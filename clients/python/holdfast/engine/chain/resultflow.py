@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from .graph import Input, Node
 
 MOST_LAG = 1 << 60  # ms
+FOREVER = (1 << 63) - 1  # the length of a wait without a limit
 
 
 @dataclasses.dataclass
@@ -19,6 +20,9 @@ class Flow:
     """Describes the provisional results that enter and leave one operator, as derived from the graph."""
 
     definition: job.OperatorDefinition | None = None  # of a window or a join
+    hold: job.Hold | None = None  # of `final()` or an implicit hold
+    longest_wait: int = 0  # how long a hold keeps a value at most, in ms
+    time_wait: int = 0  # how long the watermark of a function waits for the data at most, in ms; 0 unless a hold is upstream
     opaque: bool = False  # its function has state or is asynchronous, so it cannot withdraw its output
     takes_withdrawals: bool = False
     provisional: frozenset[int] = frozenset()  # the arguments, as `Input` counts them, whose values can be provisional
@@ -73,6 +77,16 @@ def is_provisional(edge: Input) -> bool:
     return any(before.provisional and passes_on(node, before) for before in node.inputs)
 
 
+def has_revisions(edge: Input) -> bool:
+    """Reports whether the program has asked for revisions, on this input or before the stateless functions that lead to it."""
+    return edge.revisions or _is_stateless(edge.node) and any(map(has_revisions, edge.node.inputs))
+
+
+def needs_hold(edge: Input) -> bool:
+    """Reports whether an input has to wait for final results, if its operator cannot take a value back."""
+    return is_provisional(edge) and not has_revisions(edge)
+
+
 def plan(node: Node, strict: bool) -> None:
     """Determines which inputs of an operator are provisional. The inputs must already have been planned."""
     flow, definition = node.flow, node.flow.definition
@@ -82,6 +96,9 @@ def plan(node: Node, strict: bool) -> None:
     timed = [edge.node.flow for edge in node.inputs if not (edge.table and _kind(node) == job.OPERATOR_KIND_TABLE_JOIN)]
     timed += [node.follows.flow] if node.follows is not None else []
     flow.lag = min(max((before.lag + before.own_lag for before in timed), default=0), MOST_LAG)
+    flow.time_wait = max((before.time_wait for before in timed), default=0)
+    if flow.hold is not None and not (flow.hold.implicit and strict):
+        flow.time_wait = max(flow.time_wait, flow.longest_wait)
     if definition is None:
         return
     flow.takes_withdrawals = has_event_windows(definition) or not definition.HasField("windows")
@@ -110,7 +127,7 @@ def notice(nodes: Sequence[Node], strict: bool) -> str:
     for node in nodes:
         flow = node.flow
         acts = node.keyed() or flow.opaque or node.elsewhere
-        if flow.provisional and acts and not flow.takes_withdrawals and (not strict or flow.lag or early):
+        if acts and not flow.takes_withdrawals and any(map(needs_hold, node.inputs)) and (not strict or flow.lag or early):
             return (
                 f"operator {node.uid!r} gets results of a window or a join that may be revised later, and sees each version as a "
                 "new value. To give it each result once, put final() before it"

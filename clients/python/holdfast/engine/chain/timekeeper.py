@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from holdfast.timers import BEGIN_OF_TIME, BOTH, DATA_TIME, END_OF_TIME, EVENT_TIME, PENDING, PROCESSING_TIME, Domain
 
+from .datawait import DataWait
 from .operatortime import DecodedTimer
 from .timerqueue import NEVER, SWEPT, Timers
 from .timershortcuts import firing_of
@@ -32,6 +33,7 @@ class Timekeeper:
         self.has_room = True  # whether the node has room for more provisional values
         self.tables_ended = False  # the as-of join at the head of the chain gets no more rows
         self._operators: list[Operator] = []  # in the order of the chain
+        self._after_holds: list[Operator] = []  # the functions whose time waits for the data, with or without timers
         self._overdue = False
         self.fired = False  # a timer has fired since the attempt last sent its output
         self.fired_since_pause = 0  # timers
@@ -41,6 +43,12 @@ class Timekeeper:
         """Adds an operator with timers. The operators downstream of that operator must be added first."""
         if operator not in self._operators:
             self._operators.insert(0, operator)
+
+    def wait_for_data(self, operator: Operator) -> None:
+        """Makes the watermark of a function after a hold follow data time."""
+        if self._task.withdraws:  # otherwise no value is held
+            operator.time.data_wait = DataWait(operator.flow.lag, operator.flow.time_wait)
+            self._after_holds.append(operator)
 
     def mark_overdue(self) -> None:
         """Notes that a timer was set for a past time."""
@@ -55,13 +63,17 @@ class Timekeeper:
     def advance(self, watermark: int, data_time: int | None = None, tables_loading: bool = False) -> None:
         """Advances the watermark. Each operator emits its pending revisions, adopts the new times, and fires its timers.
         `data_time` is the time that the records alone have reached, if that time is earlier than the watermark."""
-        for operator in self._operators:
+        if self._after_holds:
+            self.tick()  # values whose wait has ended go before the time that has waited with them
+        for operator in (*self._operators, *(one for one in self._after_holds if not one.time.timers)):
             self._advance_operator(operator, watermark, data_time, tables_loading)
         self.watermark = max(self.watermark, watermark)
 
     def _advance_operator(self, operator: Operator, watermark: int, data_time: int | None, tables_loading: bool) -> None:
         task, time = self._task, operator.time
         event_timers, data_timers = time.timers.get(EVENT_TIME), time.timers.get(DATA_TIME)
+        if time.data_wait is not None:
+            watermark = time.data_wait.watermark_of(watermark, data_time, task.copy.host_ms())
         previous = time.reached
         just_loaded = time.loading and not (tables_loading if task.has_data_time else watermark == BEGIN_OF_TIME)
         if previous == BEGIN_OF_TIME:

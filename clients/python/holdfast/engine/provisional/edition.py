@@ -28,6 +28,10 @@ class Edition:
         """Reports whether windows stay in state until data time has passed them, and not just the watermark."""
         return self.withdraws or not late_output
 
+    def remembers_sessions(self, strict_time: bool) -> bool:
+        """Reports whether a record of an expired session is late. Otherwise it begins a new session, as in Flink."""
+        return self.withdraws and not strict_time
+
     def revises_joins(self) -> bool:
         """Reports whether a join keeps the values that it has joined, to join them again if a partner changes."""
         return self.withdraws
@@ -45,8 +49,8 @@ class Edition:
 
 
 CURRENT = Edition(True, REVISION, (
-    "Later windows, joins and upsert tables replace the earlier result. Kafka, printed output and keyed functions "
-    "see both, unless final() comes before them"
+    "Later windows, joins and upsert tables replace the earlier result. Kafka and printed output "
+    "get both, unless final() comes before them"
 ))
 RELEASE_0_2_0 = Edition(False, PLAIN, (
     f"Sinks and functions after it see both results, and later windows and joins count the second as late. {UPGRADE}"

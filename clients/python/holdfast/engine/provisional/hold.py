@@ -1,39 +1,52 @@
-"""The operator that implements `final()`. It is also added before append-only sinks."""
+"""The operator of `final()`, which is also added before the consumers that cannot take a result back."""
 
 from __future__ import annotations
 
+import enum
 from typing import Any
 
+from holdfast.engine.chain.resultflow import FOREVER
 from holdfast.engine.edgecodec.crossing import Crossing
 from holdfast.engine.probe.totals import moment
 from holdfast.engine.records.failures import Unit
-from holdfast.engine.records.stamps import PLAIN, REVISION
+from holdfast.engine.records.stamps import PLAIN, REVISION, Label
 from holdfast.functions import RuntimeContext
 from holdfast.timers import PROCESSING_TIME, TimeDomain
 
-from .inputs import Input, Inputs
+from .inputs import Admission, Input, Inputs
+from .mark import REQUESTED_MARK, mark_of
 from .operator import TimedOperator
 from .timer import WAIT_TIMER, Timer
 
 PASSED_ON, REVISES = 1, 2
-"""Flags in the first byte of a held value. PASSED_ON marks a value that was emitted because its maximum wait expired; no data
+"""Flags in the first byte of a held value. PASSED_ON marks a value that was emitted before it was final; no data
 follows this flag. REVISES is set if an earlier version was emitted."""
-DEFAULT_MAX_IDLE_LAG = 300_000  # ms
+
+
+class Consumer(enum.Enum):
+    """For whom a Hold keeps values."""
+
+    ANY = enum.auto()  # whatever follows `final()`; the holds of the others are implicit
+    APPENDING_SINK = enum.auto()
+    FUNCTION = enum.auto()
+    COUNT_WINDOW = enum.auto()
 
 
 class Hold(TimedOperator):
-    """Emits each value once, when it can no longer be withdrawn. Each provisional value is stored under the first byte of its
-    origin, so that there are few keys to fetch."""
+    """Keeps provisional values until they are final, and drops those that are withdrawn."""
 
     __name__ = "final"
     time_domains = (TimeDomain.PROCESSING_TIME,)
     ends_with_watermark = True
 
-    def __init__(self, codec: Crossing, longest_wait: int = 0, for_sink: bool = False) -> None:
-        """A `longest_wait` of 0 means no limit. In front of an append-only sink, results that the program has requested are
-        emitted immediately.
-        """
-        self._codec, self.longest_wait, self.for_sink = codec, longest_wait, for_sink
+    def __init__(self, codec: Crossing, consumer: Consumer = Consumer.ANY, in_order: bool = False) -> None:
+        """With `in_order`, the operator has the keys of its consumer, and keeps each key's values in the order of time. Otherwise
+        it stores each value under the first byte of its origin, so that there are few keys to fetch."""
+        self._codec = codec
+        self._consumer = consumer
+        self._feeds_operator = consumer in (Consumer.FUNCTION, Consumer.COUNT_WINDOW)
+        self.is_implicit = consumer is not Consumer.ANY
+        self.in_order = in_order
 
     def definition(self) -> None:
         return None
@@ -43,24 +56,59 @@ class Hold(TimedOperator):
         self._inputs = Inputs(self._operator)
 
     def process_element(self, value: Any) -> None:
-        label = self._label()
-        if label is None or label.stamp is None or label.stamp.requested and self.for_sink:
+        label, time = self._label(), self._task.timestamp() or 0
+        if label is None or label.stamp is None:
+            self._add_final(value, time)
+        elif self.is_implicit and label.stamp.requested or self._feeds_operator and self._task.strict:
+            self._pass_at_once(value, time)
+        else:
+            if not self.in_order:
+                key = label.stamp.origin[:1]
+                self._operator.use_key((self._operator.key[0], key) if self._task.copy.co_partitioned else key)
+            self._add_provisional(value, time, label)
+
+    def _add_final(self, value: Any, time: int) -> None:
+        """Passes a final value on, unless it would overtake a held value of its key."""
+        previous = self._inputs.last_through(time) if self.in_order else None
+        if previous is None or previous.data[0] == PASSED_ON:
             self._counts[self._emitted] += 1
             self._out(value)
-            return
-        operator, key, time = self._operator, label.stamp.origin[:1], self._task.timestamp() or 0
-        operator.use_key((operator.key[0], key) if self._task.copy.co_partitioned else key)
+        else:
+            self._store(self._inputs.admit_final(time), value, time, REVISES if self._task.revised() else 0)
+
+    def _add_provisional(self, value: Any, time: int, label: Label) -> None:
         admitted = self._inputs.admit(label, time)
         if admitted.outdated:
             return
         flags = REVISES if admitted.late or any(kept.data[0] for kept in admitted.replaced) else 0
         if flags:
             self._notice_change(time)
-        if admitted.provisional is not None and self._inputs.keep(admitted, bytes([flags]) + self._encode(value)):
-            self._start_wait(time)
-            if not (self.longest_wait or label.stamp.requested or self._task.strict):
-                self._notice_wait(time)
+        if admitted.provisional is None:
+            self._pass_on(value, time, flags)
         else:
+            self._store(admitted, value, time, flags)
+
+    def _pass_at_once(self, value: Any, time: int) -> None:
+        """Passes on a version of a result without waiting. A count window would take a revision for a late record."""
+        self._end_waits_before(time)
+        self._pass_on(value, time, REVISES if self._task.revised() and self._consumer is not Consumer.COUNT_WINDOW else 0)
+
+    def _store(self, admitted: Admission, value: Any, time: int, flags: int) -> None:
+        """Holds a value, or passes it on if it cannot be stored."""
+        try:
+            data = bytes([flags]) + self._encode(value)
+        except Exception as error:
+            if not self._feeds_operator:  # the program has asked for its values to be stored
+                raise
+            self._tally.notice("cannot-hold", (
+                "a result cannot be stored until it is final, so the next operator gets each of its versions: "
+                f"{error.__cause__ or error}"
+            ))
+            return self._pass_at_once(value, time)
+        if self._inputs.keep(admitted, data):
+            self._begin_wait(time)
+        else:
+            self._end_waits_before(time)
             self._pass_on(value, time, flags)
 
     def _encode(self, value: Any) -> bytes:
@@ -69,11 +117,12 @@ class Hold(TimedOperator):
     def _decode(self, kept: Input) -> Any:
         return self._codec.give_all(self._codec.unpack([len(kept.data) - 1], kept.data[1:]))[0]
 
-    def _start_wait(self, time: int) -> None:
-        if self.longest_wait:
+    def _begin_wait(self, time: int) -> None:
+        self._notice_wait(time)
+        if (longest := self._operator.flow.longest_wait) != FOREVER:
             now = self._time.processing_time()
-            now -= now % (self.longest_wait // 100 + 1)  # so that values share timers
-            Timer(WAIT_TIMER, PROCESSING_TIME, now + self.longest_wait, time).set(self._operator)
+            now -= now % (longest // 100 + 1)  # so that values share timers
+            Timer(WAIT_TIMER, PROCESSING_TIME, now + longest, time).set(self._operator)
 
     def _pass_on(self, value: Any, time: int, flags: int) -> None:
         self._counts[self._emitted] += 1
@@ -85,10 +134,23 @@ class Hold(TimedOperator):
                 self._notice_change(kept.time)
         self._release(self._inputs.take_final(timer.time))
         if timer.kind is WAIT_TIMER and timer.subject is not None:
-            held = self._inputs.between(timer.subject, timer.subject)
-            for kept in held:
-                self._inputs.replace(kept, bytes([PASSED_ON]))
-            self._release(held)
+            self._end_waits_before(timer.subject)
+            self._end_waits(timer.subject, timer.subject)
+
+    def _end_waits_before(self, time: int) -> None:
+        """Emits the key's values that would otherwise be overtaken by one with the given timestamp."""
+        first = time
+        while self.in_order and (previous := self._inputs.last_through(first - 1)) and previous.data[0] != PASSED_ON:
+            first = previous.time
+        if first < time:
+            self._end_waits(first, time - 1)
+
+    def _end_waits(self, first: int, last: int) -> None:
+        """Emits the held values in an inclusive range of time, although they are provisional, and records that."""
+        held = self._inputs.between(first, last)
+        for kept in held:
+            self._inputs.replace(kept, bytes([PASSED_ON]))
+        self._release(held)
 
     def _release(self, held: list[Input]) -> None:
         """Emits held values. Each value is a unit that can fail separately."""
@@ -108,7 +170,16 @@ class Hold(TimedOperator):
 
     def _notice_wait(self, time: int) -> None:
         """Warns about the first result that has to wait because the clock, not the data, closed the result's window."""
-        if "final-waits" not in self._tally.notices:
+        if "final-waits" in self._tally.notices or self._task.strict or mark_of(self._label()) & REQUESTED_MARK:
+            return
+        longest = self._operator.flow.longest_wait
+        if self._feeds_operator:
+            self._tally.notice("final-waits", (
+                f"the input or one of its partitions is silent, so a result of {moment(time)} may still change. The next "
+                "operator cannot take it back, and gets it when newer records show that it is complete, or after "
+                f"{longest / 1000:g} s (pipeline.max-idle-lag). To get each version at once, call with_revisions() on the stream"
+            ))
+        elif longest == FOREVER:
             self._tally.notice("final-waits", (
                 f"the input has paused, and final() holds a result of {moment(time)} until newer records show that it is "
                 "complete. If the input stops, the last results wait for ever. To pass them on, give final() a longest wait"
@@ -116,8 +187,9 @@ class Hold(TimedOperator):
 
     def _notice_change(self, time: int) -> None:
         remedy = "raise or remove the longest wait of final()"
-        if self.for_sink:
-            remedy = "raise pipeline.max-idle-lag, or put final() before the sink"
+        if self.is_implicit:
+            consumer = "next operator" if self._feeds_operator else "sink"
+            remedy = f"raise pipeline.max-idle-lag, or put final() before the {consumer}"
         self._tally.notice("changed-after-wait", (
             f"a result of {moment(time)} changed after it had been passed on, so the output has its earlier version too. To wait "
             f"longer, {remedy}"

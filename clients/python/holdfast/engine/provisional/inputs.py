@@ -103,6 +103,11 @@ class Inputs:
             return Admission(provisional=new._replace(number=first.total), first=first)
         return Admission(provisional=new, replaced=self._take_origin(first))
 
+    def admit_final(self, time: int) -> Admission:
+        """Admits a final value that has to wait. Its origin sorts after all others, in the order of arrival."""
+        origin = b"\xff" * 8 + self._task.copy.arrival().to_bytes(8, "big")
+        return Admission(provisional=Input(time, origin, 0, 0, 1))
+
     def keep(self, admitted: Admission, data: bytes | None) -> bool:
         """Stores a provisional value. If there is no room, or no data, it returns False, and the value counts as final."""
         new = admitted.provisional
@@ -180,6 +185,13 @@ class Inputs:
             return None
         key = self._map._ordered().first(_key_before(start))
         return None if key is None else int(_KEY.unpack(key)[0]) - SIGN
+
+    def last_through(self, time: int) -> Input | None:
+        """Returns the last input that is not later than the given time."""
+        if self.is_empty() or time < BEGIN_OF_TIME:
+            return None
+        key = self._map._ordered().last(_key_before(BEGIN_OF_TIME), _key_after(time))
+        return None if key is None else self._get(key)
 
     def has(self, first: int, last: int) -> bool:
         """Reports whether there are any inputs in an inclusive time range."""

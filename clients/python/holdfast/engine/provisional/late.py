@@ -10,6 +10,8 @@ from holdfast.engine.chain.operators import Operator
 from holdfast.engine.probe.totals import moment
 from holdfast.functions import OutputTag
 
+from .results import key_phrase
+
 
 class Late:
     """Counts, samples and reports the late records of one operator."""
@@ -37,7 +39,7 @@ class Late:
         if self._task.revised():
             cause = "it revises a result that cannot be withdrawn. Put final() after the window or join that emitted it"
         self._tally.notice("late", (
-            f"a record of {moment(time)} with the key {self._operator.current_key()!r:.60} is late at the watermark "
+            f"a record of {moment(time)}{key_phrase(self._operator, 'with')} is late at the watermark "
             f"{moment(self._operator.time.reached)}, and {self._fate}, as others will be: {cause}"
         ))
 

@@ -47,6 +47,7 @@ class Lifetime:
         self._early_every = definition.early_results_ms
         # Data time must pass a session by 1 ms more, because a value right after its last ms still joins it.
         self._grace = max(edition.flow_of(operator).own_lag - self._lateness, 0)
+        self.remembers_sessions = operator.running and self._in_event_time and edition.remembers_sessions(operator.task.strict)
         self.discarded_through = BEGIN_OF_TIME - 1
         """The last ms of the newest window that an earlier version of the program has discarded."""
         if operator.running:

@@ -7,6 +7,7 @@ import enum
 from collections.abc import Callable
 from functools import partial
 
+from holdfast._proto import job_pb2 as job
 from holdfast.engine.chain.operators import Operator
 from holdfast.engine.chain.resultflow import has_event_windows
 from holdfast.engine.probe.totals import moment
@@ -41,6 +42,12 @@ class Result:
     revision: bool = False  # it may replace an earlier result
 
 
+def key_phrase(operator: Operator, preposition: str) -> str:
+    """Names the current key for a notice. A window over all keys has none."""
+    key = operator.current_key()
+    return "" if key == "" else f" {preposition} the key {key!r:.60}"
+
+
 class Results:
     """The results of one operator. Nothing is stored: an origin is derived from a result's key and place, and versions only rise.
 
@@ -50,7 +57,9 @@ class Results:
         self._operator = operator
         self._task = operator.task
         self._edition = edition_of(operator)
-        self._of_event_windows = has_event_windows(operator.flow.definition)
+        definition = operator.flow.definition or job.OperatorDefinition()
+        self._of_event_windows = has_event_windows(definition)
+        self._allows_several = bool(definition.allowed_lateness_ms or definition.early_results_ms)
         self.can_withdraw = operator.running and self._edition.flow_of(operator).stamps
         """Whether any consumer takes withdrawals. If not, an operator need not work out what to withdraw."""
         self.withdrawals: list[Withdrawal] = []
@@ -87,7 +96,7 @@ class Results:
         else:
             is_provisional = reason is not CERTAIN
         if is_provisional and result.time > self._unstamped_through:
-            requested = reason is EARLY or self._of_event_windows and result.time <= self._operator.time.data_time
+            requested = reason is EARLY or self._allows_several and result.time <= self._operator.time.data_time
             return Label(Stamp(self._origin_of(result.place), self._task.copy.arrival(), requested), result.revision)
         if not result.revision:
             return PLAIN
@@ -120,7 +129,7 @@ class Results:
         for withdrawal in withdrawals:
             task.totals.counts[tally.withdrawn] += 1
             if tap.is_open:
-                tap.add(f"(the earlier result of {self._operator.current_key()!r:.60} is withdrawn)", withdrawal.time)
+                tap.add(f"(the earlier result{key_phrase(self._operator, 'of')} is withdrawn)", withdrawal.time)
             task.withdrawals.pass_on(uid, withdrawal)
 
     def notice_correction(self, window_end: int) -> None:

@@ -13,12 +13,14 @@ from .hold import Hold
 
 class FastHold(Hold, Shortcuts):
     def bypass(self, take: Each) -> Each:
-        """Passes on a value without a label, which needs no key and no state."""
+        """Passes on a value without a label, which needs no key and no state unless it could overtake a held value."""
         task, origins, counts, emitted = self._task, self._task.origins, self._counts, self._emitted
 
         def handle(value: Any) -> None:
             label = task.envelope[1]
             if label is not PLAIN and (label is not None or origins.has_labels):
+                return take(value)
+            if self.in_order and not self._inputs.is_empty():
                 return take(value)
             counts[emitted] += 1
             self._out(value)

@@ -59,7 +59,7 @@ class Unit(NamedTuple):
     number: int = 0  # how many of the attempt's units succeeded before this one
 
     def __str__(self) -> str:
-        return f"{self.what} for the key {self.key!r:.100}"
+        return self.what if self.key == "" else f"{self.what} for the key {self.key!r:.100}"
 
 
 class Letters(Protocol):

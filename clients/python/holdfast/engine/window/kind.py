@@ -158,7 +158,7 @@ class TimeKind(WindowOperator):
         elif self._table.current.value is None:
             return
         held = self._state.to_change()
-        before = len(held), held.unreported, held.outdated
+        before = len(held), held.unreported, held.outdated, held.expired
         if kind is PHASE_TIMER:
             reached, closes = self._lifetime.moment_of(timer)
             self._advance(held, reached, closes)
@@ -166,7 +166,7 @@ class TimeKind(WindowOperator):
             self._revise(held, timer.subject)
         elif kind is EARLY_TIMER:
             self._report_early(held, self._lifetime.now(), timer.subject)
-        if before != (len(held), held.unreported, held.outdated):
+        if before != (len(held), held.unreported, held.outdated, held.expired):
             self._state.put(held)
 
     def _settle_inputs(self, timer: Timer) -> None:

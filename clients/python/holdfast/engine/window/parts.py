@@ -31,11 +31,13 @@ class Parts(dict[int, Any]):
     """The starts of the parts that have values for which a result is scheduled, but has not been reported yet."""
     outdated: tuple[tuple[int, int], ...] = ()
     """The sessions whose emitted results are outdated. The next result of the enclosing session will replace those results."""
+    expired: tuple[int, int] | None = None
+    """The newest session that has expired, for as long as only these bounds show that one of its records is late."""
 
     def copy(self) -> Parts:
         made = Parts(self)
-        if self.unreported or self.outdated:
-            made.unreported, made.outdated = self.unreported, self.outdated
+        if self.unreported or self.outdated or self.expired:
+            made.unreported, made.outdated, made.expired = self.unreported, self.outdated, self.expired
         return made
 
     def starts(self) -> list[int]:
@@ -62,7 +64,8 @@ class ManyParts(Parts):
 
     def __init__(self, parts: Parts) -> None:
         super().__init__(parts)
-        self.unreported, self.outdated, self._starts = parts.unreported, parts.outdated, sorted(parts)
+        self.unreported, self.outdated, self.expired = parts.unreported, parts.outdated, parts.expired
+        self._starts = sorted(parts)
         self._undo: Callable[[], Undo | None] = lambda: None
 
     def log_to(self, undo: Undo) -> None:
@@ -70,6 +73,7 @@ class ManyParts(Parts):
         self._undo = weakref.ref(undo)  # the log refers to the entry, which the garbage collector does not visit
         undo.field(self, "unreported")
         undo.field(self, "outdated")
+        undo.field(self, "expired")
 
     def __setitem__(self, start: int, part: Any) -> None:
         if (undo := self._undo()) is not None:
@@ -113,7 +117,7 @@ class PartFormat:
         start * 2 + unreported | end, not of slices | first and last time, of blocks | accumulator
 
     An accumulator that is not a number is preceded by its length, in 4 bytes. Outdated bounds are stored as a session with its
-    start and end swapped."""
+    start and end swapped. Expired bounds are stored likewise, with the bit `unreported`."""
 
     def __init__(self, fields: int, accumulators: Codec) -> None:
         self._fields, self._codec, self._number = fields, accumulators, accumulators.name in NUMBERS
@@ -122,7 +126,7 @@ class PartFormat:
 
     def encode(self, parts: Parts) -> bytes:
         pack, unreported = self._head.pack, parts.unreported
-        if self._number and not unreported and not parts.outdated:
+        if self._number and not unreported and not parts.outdated and not parts.expired:
             if self._fields == SLICE:
                 return b"".join([pack(2 * start, parts[start]) for start in sorted(parts)])
             return b"".join([pack(2 * start, *parts[start]) for start in sorted(parts)])
@@ -136,7 +140,9 @@ class PartFormat:
         else:
             cells = [self._codec.encode(row[-1]) for row in rows]
             data = b"".join([pack(*row[:-1], len(cell)) + cell for row, cell in zip(rows, cells)])
-        return data + b"".join([pack(2 * end, start, 0) for start, end in parts.outdated]) if parts.outdated else data
+        for start, end in parts.outdated:
+            data += pack(2 * end, start, 0)
+        return data + pack(2 * parts.expired[1] + 1, parts.expired[0], 0) if parts.expired else data
 
     def decode(self, data: bytes) -> Parts:
         parts, at = Parts(), 0
@@ -148,7 +154,10 @@ class PartFormat:
                     length: Any = held
                     held, at = data[at : at + length], at + length
                 if self._fields == SESSION and fields[0] < start:
-                    parts.outdated += ((fields[0], start),)
+                    if place & 1:
+                        parts.expired = fields[0], start
+                    else:
+                        parts.outdated += ((fields[0], start),)
                     continue
                 held = held if self._number else self._codec.decode(held)
                 parts[start] = (*fields, held) if fields else held
@@ -200,7 +209,7 @@ class WindowState:
         return held
 
     def put(self, held: Parts | None) -> None:
-        self.table.put(self.table.current, held if held or held is not None and held.outdated else None)
+        self.table.put(self.table.current, held if held or held is not None and (held.outdated or held.expired) else None)
 
 
 def former_windows(data: bytes) -> tuple[int | None, dict[int, Any], list[int]]:

@@ -78,6 +78,8 @@ class Sessions(SessionResults):
         start, last = part[0], session[1] - 1
         if lifetime.is_late(last, reached):
             return self._add_late(value, time)
+        if time <= reached and self._may_belong_to_expired(held, time, absorbed, reached):
+            return self._add_late(value, time)
         all_open = absorbed and absorbed[0][1] - 1 > reached
         if self._plan.early or absorbed and not all_open:
             self._outdate_all(held, absorbed, reached)
@@ -99,6 +101,13 @@ class Sessions(SessionResults):
         self._save(held, accumulator)
         if phase is IN_LATENESS:
             self._report_session(held, session, ALLOWED, revision=True)
+
+    def _may_belong_to_expired(self, held: Parts, time: int, absorbed: list[Session], reached: int) -> bool:
+        """Reports whether a record could be part of an expired session. Such a session is remembered only until the session
+        that the record would form alone has expired too. An older record is in time only if it lies within a live session."""
+        if not self._lifetime.remembers_sessions or absorbed and absorbed[0][0] <= time:
+            return False
+        return held.expired is not None and time <= held.expired[1] or self._lifetime.is_late(self._last_window_of(time), reached)
 
     def _has_timer_for(self, last: int, absorbed: list[Session], reached: int) -> bool:
         """Reports whether one of the absorbed sessions has a timer that fires early enough for the merged session."""
@@ -181,10 +190,23 @@ class Sessions(SessionResults):
             lifetime.wake_after(min(phase_ends))
         if closed:
             self._limit_closed(held, closed, sample)
+        self._watch_expired(held)
+
+    def _watch_expired(self, held: Parts) -> None:
+        """Forgets the expired session once a record at its end would be late anyway. Until then the key needs a timer, which it
+        has if it has other parts."""
+        if held.expired is None:
+            return
+        last = self._last_window_of(held.expired[1])
+        if not self._lifetime.remembers_sessions or self._lifetime.is_late(last, self._time.reached):
+            held.expired = None
+        elif not held:
+            self._lifetime.wake_at_expiry(last)
 
     def _discard(self, held: Parts, session: Session) -> None:
         start, end = session
         held.pop(start, None)  # its inputs are final, so it is one part
+        held.expired = session
         if held.unreported or held.outdated:
             held.unreported -= {start}
             held.outdated = tuple(bounds for bounds in held.outdated if not overlap(bounds, session))

@@ -53,7 +53,9 @@ class FastSessions(Sessions, WindowShortcuts):
             table.current, held, ordered = entry, entry.value, own if len(own) == 1 else sorted(own)
             first, last = ordered[0], ordered[-1]
             if not held:
-                table.put(entry, Parts({first: (last + gap, len(own))}))
+                held = Parts() if held is None else held
+                held[first] = last + gap, len(own)
+                table.put(entry, held)
                 self._lifetime.wake_after(last + gap - 1)
                 continue
             if len(held) == 1:
@@ -103,7 +105,7 @@ class FastSessions(Sessions, WindowShortcuts):
                 for row in rows:
                     self._add_value(values[row], times[row])
                 continue
-            (former, start, end, part), held = session, entry.value or Parts()
+            (former, start, end, part), held = session, Parts() if entry.value is None else entry.value
             if former is None:
                 self._lifetime.wake_after(end - 1)
             elif former != start:
@@ -112,7 +114,7 @@ class FastSessions(Sessions, WindowShortcuts):
             table.put(entry, held)
 
     def timer_handler(self, on_timer: OnTimer) -> OnTimer:
-        """Handles a key with one session that has grown, or that ends now and need not be kept."""
+        """Handles a key with one session that has grown, or that ends now and expires."""
         if len(self._operator.tables) > 1 or self._plan.early:
             return on_timer
         table, lifetime = self._table, self._lifetime
@@ -126,7 +128,10 @@ class FastSessions(Sessions, WindowShortcuts):
                     return self._time.set_timer(EVENT_TIME, end - 1, PHASE_NAME)
                 if end - 1 == timestamp and lifetime.is_late(timestamp, timestamp) and not self._results.may_change(timestamp):
                     self._run_unit(self._operator, self._describe, self._compute, TimeWindow(start, end), [part], start, end)
-                    return table.put(entry, None)
+                    held = Parts()
+                    held.expired = start, end
+                    self._watch_expired(held)
+                    return table.put(entry, held if held.expired else None)
             on_timer(timestamp, domain, name)
 
         return handle

@@ -1,0 +1,203 @@
+"""What cannot be taken back waits for the data (docs/internals/timing.md)."""
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+import holdfast as hf
+from holdfast.engine.chain import resultflow
+from holdfast.testing import StreamTest
+
+SECONDS = hf.TumblingEventTimeWindows.of(1000)
+MAX_IDLE_LAG = 300_000
+Row = tuple[str, int, int]
+Step = Callable[[hf.DataStream], hf.DataStream]
+
+
+def counts(words: hf.DataStream, lateness: int = 0) -> hf.DataStream:
+    windows = words.key_by(str).window(SECONDS).allowed_lateness(lateness)
+    return windows.count(lambda key, window, count: (key, window.start, count), uid="counts")
+
+
+def word(row: Row) -> str:
+    return row[0]
+
+
+async def echo(row: Row) -> Row:
+    return row
+
+
+class Both(hf.CoMapFunction):
+    def map1(self, value: Row) -> Row:
+        return value
+
+    map2 = map1
+
+
+def keyed_function(rows: hf.DataStream) -> hf.DataStream:
+    return rows.key_by(word).map(lambda row: row, uid="f")
+
+
+def count_window(rows: hf.DataStream) -> hf.DataStream:
+    return rows.key_by(word).count_window(1).reduce(max, uid="f")
+
+
+CONSUMERS: dict[str, Step] = {
+    "function": keyed_function,
+    "count window": count_window,
+    "rolling": lambda rows: rows.key_by(word).max_by(2),
+    "async": lambda rows: rows.map_async(echo),
+    "broadcast": lambda rows: rows.filter(lambda _: False).key_by(word).connect(rows.broadcast()).map(Both()),
+}
+
+
+def paused(build: Step) -> StreamTest:
+    """Returns a test in which the clock has closed a window, and another record has revised it."""
+    test = StreamTest(build)
+    test.send("a", at=100)
+    test.watermark(5000, data_time=0)
+    test.send("a", at=200)
+    return test
+
+
+@pytest.mark.parametrize("name", CONSUMERS)
+def test_a_consumer_gets_each_result_once(name: str) -> None:
+    test = paused(lambda words: CONSUMERS[name](counts(words)))
+    test.restart()
+    assert test.output() == []
+    test.watermark(5000)
+    assert test.output(times=True) == [(("a", 0, 2), 999)]
+
+
+@pytest.mark.parametrize("name", CONSUMERS)
+def test_a_consumer_may_ask_for_revisions(name: str) -> None:
+    test = paused(lambda words: CONSUMERS[name](counts(words).with_revisions().rebalance().map(tuple)))
+    assert test.output() == [("a", 0, 1), ("a", 0, 2)]
+    assert resultflow.notice(test._env._nodes, False) == ""
+
+
+def test_revisions_go_only_to_the_stream_that_asks() -> None:
+    def build(words: hf.DataStream) -> Any:
+        keyed = counts(words).key_by(word)
+        return keyed.with_revisions().max_by(2, uid="each"), keyed.max_by(2, uid="once")
+
+    test = paused(build)
+    assert (len(test.output(0)), len(test.output(1))) == (2, 0)
+
+
+def test_a_wait_ends_and_a_later_change_is_reported() -> None:
+    test = paused(lambda words: keyed_function(counts(words)))
+    assert "with_revisions()" in test.notices("f-hold")["final-waits"]
+    test.pass_time(MAX_IDLE_LAG)
+    assert test.output() == [("a", 0, 2)]
+    test.send("a", at=300)
+    test.end()
+    assert test.output() == [("a", 0, 3)]
+    assert "max-idle-lag" in test.notices("f-hold")["changed-after-wait"]
+
+
+def test_the_end_of_a_wait_releases_earlier_results_first() -> None:
+    test = StreamTest(lambda words: keyed_function(counts(words)))
+    test.send("a", at=1100)
+    test.watermark(5000, data_time=0)
+    test.pass_time(MAX_IDLE_LAG // 2)
+    test.send("a", at=100)
+    test.pass_time(MAX_IDLE_LAG // 2)
+    assert test.output() == [("a", 0, 1), ("a", 1000, 1)]
+
+
+def test_a_final_value_does_not_overtake_a_held_one() -> None:
+    test = StreamTest(lambda words, rows: keyed_function(counts(words).union(rows).map(tuple)))
+    test.send("a", at=100, to="words")
+    test.watermark(5000, data_time=0)
+    test.send(("a", 1, 0), ("b", 0, 0), ("a", 2, 0), at=999, to="rows")
+    assert test.output() == [("b", 0, 0)]
+    test.restart()
+    test.watermark(5000)
+    assert test.output() == [("a", 0, 1), ("a", 1, 0), ("a", 2, 0)]
+
+
+@pytest.mark.parametrize("consumer", [keyed_function, count_window])
+@pytest.mark.parametrize("strict", [False, True])
+def test_results_within_the_lateness_pass_at_once(consumer: Step, strict: bool) -> None:
+    test = StreamTest(lambda words: consumer(counts(words, 5000)), configure=lambda env: strict and env.enable_strict_time())
+    test.send("a", at=100)
+    test.watermark(1000)
+    test.send("a", at=200)
+    assert test.output() == [("a", 0, 1), ("a", 0, 2)]
+
+
+def test_a_requested_result_releases_earlier_ones() -> None:
+    test = paused(lambda words: keyed_function(counts(words, 60_000)))
+    test.watermark(5000)
+    test.send("a", at=1100)
+    assert test.output() == [("a", 0, 2), ("a", 1000, 1)]
+    test.end()
+    assert test.output() == []
+
+
+def test_a_session_waits_for_a_record_at_its_very_end() -> None:
+    sessions = hf.EventTimeSessionWindows.with_gap(10)
+    test = StreamTest(lambda words: keyed_function(words.key_by(str).window(sessions).count(lambda key, _, count: (key, count))))
+    test.send("a", at=0)
+    test.watermark(9)
+    test.send("a", at=10)
+    test.end()
+    assert test.output() == [("a", 2)]
+
+
+def test_a_value_that_cannot_be_stored_passes_at_once() -> None:
+    test = paused(lambda words: keyed_function(counts(words).map(lambda row: (*row, lambda: 0))))
+    assert [row[2] for row in test.output()] == [1, 2]
+    assert "cannot-hold" in test.notices("f-hold")
+
+
+def test_holds_follow_the_uid_and_the_settings_of_their_consumer() -> None:
+    env = hf.StreamExecutionEnvironment("unix:nowhere")
+    words = env.from_collection(["a"])
+    rows = counts(words)
+    keyed_function(rows.union(words, rows.map(tuple))).uid("lag").set_parallelism(3).set_max_parallelism(12)
+    keyed_function(rows.final(7, uid="once"))
+    rows.key_by(word).elsewhere("there", dict, dict, key_type=str)
+    rows.sink_to(hf.FileSink("out", hf.Json()), uid="files")
+    holds = {one.uid: one for one in env.job_spec("job").operators if one.HasField("hold")}
+    assert [uid for uid, one in holds.items() if one.hold.implicit] == ["lag-hold", "lag-hold-2", "there-hold", "files-final"]
+    assert holds["once"].hold.longest_wait_ms == 7
+    assert (holds["lag-hold"].parallelism, holds["lag-hold"].max_parallelism) == (3, 12)
+    assert env.job_spec("job") == env.job_spec("job")
+
+
+class Alarm(hf.KeyedProcessFunction):
+    def process_element(self, value: Any, ctx: Any) -> Iterator[Any]:
+        ctx.timer_service().register_event_time_timer(ctx.timestamp() + 1000)
+        yield "late" if ctx.timestamp() <= ctx.timer_service().current_watermark() else "value"
+
+    def on_timer(self, timestamp: int, ctx: Any) -> Iterator[Any]:
+        yield timestamp
+
+
+def test_timers_after_final_wait_for_the_data() -> None:
+    test = paused(lambda words: words.final().key_by(str).process(Alarm()))
+    test.pass_time(10 * MAX_IDLE_LAG)
+    test.restart()
+    assert (test.output(), test.timers("a")) == (["value", "value"], [1100, 1200])
+    test.watermark(9000, data_time=1100)
+    assert test.output() == [1100]
+    test.watermark(2**63 - 1, data_time=1100)
+    assert test.output() == [1200]
+
+
+def test_timers_without_a_hold_follow_the_watermark() -> None:
+    assert paused(lambda words: words.key_by(str).process(Alarm())).output() == ["value", 1100, "late", 1200]
+
+
+def test_time_waits_only_a_little_longer_than_the_values() -> None:
+    test = paused(lambda words: counts(words).key_by(word).process(Alarm()))
+    test.pass_time(MAX_IDLE_LAG + 5000)
+    assert test.output() == ["value", 1999]
+
+
+def test_a_function_without_timers_sees_data_time_too() -> None:
+    test = paused(lambda words: words.final().process(lambda _, ctx: [ctx.timer_service().current_watermark()]))
+    assert test.output()[-1] == 0
