@@ -151,22 +151,31 @@ func (w *operator[K, T, V, OUT]) emitReports(key K) error {
 	return w.windows.results.End()
 }
 
-// emitReport emits a result as a unit that can fail separately.
+// emitReport emits a result, as a unit that can fail separately if the job tolerates failures.
 func (w *operator[K, T, V, OUT]) emitReport(key K, r *report[V]) error {
-	emit := func() error {
-		w.out.Begin()
-		return w.out.Take(w.finish(key, r.pane, r.value, w.out))
-	}
-	describe := func() (string, string, chain.Letter) { return "window", "the window " + r.pane.String(), w.letterOf(r) }
 	if w.timeKind == nil { // the result travels as the record that has completed the window
-		_, err := w.op.RunUnit(emit, describe)
+		_, err := w.op.RunUnit(func() error { return w.finishReport(key, r) }, w.describer(r))
 		return err
 	}
+	results := w.windows.results
 	result := provisional.Result{Place: originOf(r.pane.Window), Time: r.pane.MaxTime(), Reason: r.reason, Revision: r.pane.Revision != nil}
 	if result.IsCorrection() {
-		w.windows.results.NoticeCorrection(r.pane.Window)
+		results.NoticeCorrection(r.pane.Window)
 	}
-	return w.windows.results.EmitUnit(&result, emit, describe)
+	if !w.op.HasUnits() {
+		return results.Emit(&result, func() error { return w.finishReport(key, r) })
+	}
+	return results.EmitUnit(&result, func() error { return w.finishReport(key, r) }, w.describer(r))
+}
+
+func (w *operator[K, T, V, OUT]) finishReport(key K, r *report[V]) error {
+	w.out.Begin()
+	return w.out.Take(w.finish(key, r.pane, r.value, w.out))
+}
+
+// describer returns the function that describes a failed result.
+func (w *operator[K, T, V, OUT]) describer(r *report[V]) func() (unit, where string, l chain.Letter) {
+	return func() (string, string, chain.Letter) { return "window", "the window " + r.pane.String(), w.letterOf(r) }
 }
 
 // letterOf returns the dead letter of a result.
