@@ -1,5 +1,5 @@
 # Licensed under the Apache License, Version 2.0; see LICENSE.
-"""Rules U7 to U9: the end of a listing, the end of a run, and the end of a partition of files.
+"""Rules U7 to U10: the end of a listing, the end of a run, and the end of a partition of files.
 
 Each time is a window of its own. A time t as watermark or data time means that all windows before t are complete.
 """
@@ -111,6 +111,48 @@ class Runs:
         return s.runs == self.RUNS
 
     def judged(self, s: Run, name: str) -> bool:
+        return True
+
+
+class JoinRun(NamedTuple):
+    runs: int
+    newest: int    # the time of the newest value
+    data: int      # the rows before this time are discarded
+    reported: int  # a value up to this time gets a notice
+    stream_ended: bool
+
+
+class JoinRuns:
+    """A bounded job joins values of any time with a table that has a row for each time, and cannot withdraw its results."""
+    RUNS = 3
+    checks = ('ends',)
+    stuck = {'ends': 'the last run never ends'}
+
+    def __init__(self, mutation: Optional[str]) -> None:
+        self.mutation = mutation
+
+    def initial(self) -> JoinRun:
+        return JoinRun(0, NONE, NONE, NONE, False)
+
+    def succ(self, s: JoinRun) -> Iterator[tuple[str, bool, JoinRun]]:
+        if s.runs == self.RUNS:
+            return
+        if s.stream_ended:
+            passed = TIMES - 1 if self.mutation == 'ended_not_holding' else s.newest
+            yield 'the table moves time', True, s._replace(data=max(s.data, passed))
+            ended = TIMES - 1 if self.mutation == 'end_drops_rows' else s.newest
+            yield 'the table ends', True, JoinRun(s.runs + 1, s.newest, max(s.data, ended), s.newest, False)
+            return
+        for t in range(TIMES):
+            if s.reported < t < s.data:
+                raise Violation('a value misses its row without a notice')
+            yield f'a value of time {t} is joined', True, s._replace(newest=max(s.newest, t))
+        yield 'the stream ends', True, s._replace(stream_ended=True)
+
+    def ends(self, s: JoinRun) -> bool:
+        return s.runs == self.RUNS
+
+    def judged(self, s: JoinRun, name: str) -> bool:
         return True
 
 

@@ -15,8 +15,9 @@ import sys
 sys.dont_write_bytecode = True
 
 from runner import Runner
-from time_ends import Listings, Marker, Runs
+from time_ends import JoinRuns, Listings, Marker, Runs
 from time_idleness import Idleness
+from time_jump import Jump
 from time_table import Table
 from time_timers import Timeouts
 from time_windows import Windows
@@ -33,9 +34,11 @@ CONFIGS = {
     'table': (Table, {}, 'a table join before a window, with a backlog on both sides at any restart'),
     'idleness': (Idleness, {}, 'a source with timers falls silent and delivers again'),
     'timeouts': (Timeouts, {}, 'each record of a key moves its timer, and the watermark lags; one restart'),
+    'jump': (Jump, {}, 'a backfill pauses for a minute at any time, and its state may near a limit; one restart'),
     'empty-split': (Windows, dict(splits=((0, 1), (0,)), empty=True), 'a split is idle before its first record; one restart'),
     'listings': (Listings, {}, 'a watched directory whose files overlap in time; one restart'),
     'runs': (Runs, {}, 'a bounded job that upserts counts runs three times'),
+    'join-runs': (JoinRuns, {}, 'a bounded job with an as-of join into files runs three times'),
     'marker': (Marker, {}, 'a join holds rows before a file sink that writes _SUCCESS'),
 }
 
@@ -60,6 +63,10 @@ MUTATIONS = {
     'record_overtakes': ('timeouts', 'T9: a record reaches the function before an earlier timer has fired'),
     'waits_for_same_time': ('timeouts', 'T9: a record waits for a timer of its own time'),
     'released_all_at_once': ('timeouts', 'T9: released records do not wait for the timers that earlier ones set'),
+    'never_jumps': ('jump', 'T10: the last window waits for newer records'),
+    'limit_follows_jump': ('jump', 'T10: near a limit, data time moves up to the jump'),
+    'jump_not_restored': ('jump', 'T10: a checkpoint does not have the jump'),
+    'jump_stored_as_watermark': ('jump', 'T10: a checkpoint has the jump as its watermark'),
     'unheard_not_holding': ('empty-split', 'U7: a split that has had no record does not hold data time'),
     'moves_within_listing': ('listings', 'U7: time moves while the files of a listing are read'),
     'listing_not_restored': ('listings', 'U7: a restart forgets the newest time of a listing that is partly read'),
@@ -69,6 +76,8 @@ MUTATIONS = {
     'late_output_by_watermark': ('late-output', 'U9: a late output gets what only the watermark has passed'),
     'marker_by_watermark': ('marker', 'U9: the watermark completes a partition of files'),
     'marker_ignores_join': ('marker', 'U9: a partition is completed while a join holds one of its rows'),
+    'end_drops_rows': ('join-runs', 'U10: the end of the input discards all rows but the newest'),
+    'ended_not_holding': ('join-runs', 'U10: the table moves data time after the stream has ended'),
 }
 
 
