@@ -52,6 +52,13 @@ type RestoredTime struct {
 	// ClosesAtEnd is set if the chain has a window or a join that cannot be kept for a later run. KeepsAtEnd is set if the job has
 	// a window or a join that can be kept.
 	ClosesAtEnd, KeepsAtEnd bool
+	// KeepsJoins is set if the job's interval joins and as-of joins are kept even in a chain that closes. HoldsAtEnds is set if a
+	// stream that has ended holds the chain's data time (rule U10).
+	KeepsJoins, HoldsAtEnds bool
+	// Joins has the definitions of the chain's joins without windows, by uid. The caller must not change them.
+	Joins map[string]*holdfastv1.OperatorDefinition
+	// JumpedTo is the time to which the watermark of the chain's own operators had jumped (rule T10).
+	JumpedTo int64
 	// HasOwnTimers is set if a function of the job has event-time timers that follow the watermark.
 	HasOwnTimers bool
 }
@@ -59,6 +66,7 @@ type RestoredTime struct {
 // RestoredTimeOf returns the restored time of a subtask's current attempt.
 func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	out := RestoredTime{Watermark: math.MinInt64, DataTime: math.MinInt64, PassedWatermark: math.MinInt64, PassedDataTime: math.MinInt64}
+	out.JumpedTo = math.MinInt64
 	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return out
@@ -70,6 +78,8 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	out.ClosesAtEnd, out.KeepsAtEnd = closesAtEnd(j.Spec, v.Chain), keepsAtEnd(j.Spec)
 	flow := resultflow.Of(j.Spec)
 	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return TimersFollowClock(o, flow[o.Uid]) })
+	out.JumpedTo = restoredJump(ref)
+	out.describeJoins(j, v.Chain, view.Has(feature.KeptJoins))
 	newest := map[splitKey]int64{}
 	for _, p := range restoredPositions(j, v, st) {
 		if p.MaxTimestampMs != nil {
@@ -273,9 +283,10 @@ func continuedTimes(j jobState, c *holdfastv1.Checkpoint, version uint32) (out [
 // late.
 func forgetTime(c *holdfastv1.Checkpoint) {
 	for _, a := range c.Acks {
-		if a.Times != nil && (a.Times.WatermarkMs != nil || a.Times.PassedWatermarkMs != nil) {
+		if a.Times != nil && (a.Times.WatermarkMs != nil || a.Times.PassedWatermarkMs != nil || a.Times.JumpedToMs != nil) {
 			a.Times = proto.CloneOf(a.Times)
 			a.Times.WatermarkMs, a.Times.DataTimeMs, a.Times.PassedWatermarkMs, a.Times.PassedDataTimeMs = nil, nil, nil, nil
+			a.Times.JumpedToMs = nil
 		}
 	}
 }

@@ -10,15 +10,16 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/resultflow"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // closedWindows describes the windows that a job had discarded as of a checkpoint, including windows discarded before the job
 // started. A version with a longer allowed lateness must not reopen these windows, because the results would contain only the new
 // records.
-func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
+func (view *View) closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
 	times := continuedTimes(j, c, feature.WindowDefinitions.Version())
 	for _, o := range j.Spec.Operators {
-		if !ClosesByEventTime(o) {
+		if !ClosesByEventTime(o) && (!isJoinWithoutWindows(o) || !view.Has(feature.KeptJoins)) {
 			continue
 		}
 		timed := o.Definition.Windows != nil && slices.ContainsFunc(times, func(t *internalv1.RestoredTime) bool { return t.OperatorUid == o.Uid })
@@ -26,7 +27,8 @@ func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.Clos
 		if timed {
 			closed.ThroughMs, closed.UnstampedThroughMs = givenUpThrough(j, times, o), unstampedThrough(j, o.Uid)
 		}
-		if timed || closed.EndedThroughMs != nil {
+		closed.JumpedToMs = jumpedTo(j, c, o.Uid)
+		if timed || closed.EndedThroughMs != nil || closed.JumpedToMs != nil {
 			out = append(out, closed)
 		}
 	}
@@ -97,6 +99,66 @@ func endedThrough(j jobState, c *holdfastv1.Checkpoint, uid string) *int64 {
 	return new(slices.Max(times))
 }
 
+// jumpedTo returns the furthest jump of an operator's subtasks at a checkpoint, or nil. After a rescale it applies to all subtasks,
+// because a window that has fired has no event timer left.
+func jumpedTo(j jobState, c *holdfastv1.Checkpoint, uid string) (furthest *int64) {
+	for _, v := range j.Vertices {
+		for _, a := range c.GetAcks() {
+			t := a.Times
+			if t == nil || t.JumpedToMs == nil || a.OperatorUid != v.OperatorUid || !slices.Contains(v.Chain, uid) {
+				continue
+			}
+			if furthest == nil || *t.JumpedToMs > *furthest {
+				furthest = new(*t.JumpedToMs)
+			}
+		}
+	}
+	return furthest
+}
+
+// restoredJump returns the jump in the snapshot that a subtask's attempt restores, or math.MinInt64.
+func restoredJump(ref SubtaskRef) int64 {
+	j, st, to := ref.Job, ref.Subtask, int64(math.MinInt64)
+	switch {
+	case fromRestore(j, st):
+		for _, c := range j.Restore.GetClosedWindows() {
+			if c.JumpedToMs != nil && slices.Contains(ref.Vertex.Chain, c.OperatorUid) {
+				to = max(to, *c.JumpedToMs)
+			}
+		}
+	case CheckpointsEnabled(j) && st.RestoredCheckpoint != 0:
+		if t := ackOf(remembered(j, st.RestoredCheckpoint), st.Id).GetTimes(); t != nil && t.JumpedToMs != nil {
+			to = *t.JumpedToMs
+		}
+	}
+	return to
+}
+
+func isJoinWithoutWindows(o *holdfastv1.Operator) bool {
+	d := o.Definition
+	return d != nil && d.Windows == nil && d.Kind != holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN
+}
+
+// describeJoins sets what the joins of a chain do at the end of the input (rule U10). ClosesAtEnd must be set.
+func (t *RestoredTime) describeJoins(j jobState, chain []string, enabled bool) {
+	enabled = enabled && CheckpointsEnabled(j) && !j.Spec.StrictTime
+	bounded := !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Source != nil && !traits.Ends(o.Source) })
+	t.Joins = map[string]*holdfastv1.OperatorDefinition{}
+	for _, o := range j.Spec.Operators {
+		alwaysKept := enabled && isJoinWithoutWindows(o) && ClosesByEventTime(o) && o.Definition.Withdraws
+		t.KeepsJoins = t.KeepsJoins || alwaysKept
+		if !slices.Contains(chain, o.Uid) {
+			continue
+		}
+		if isJoinWithoutWindows(o) {
+			t.Joins[o.Uid] = o.Definition
+		}
+		keptWindows := enabled && o.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN && !t.ClosesAtEnd
+		t.HoldsAtEnds = t.HoldsAtEnds || bounded && (alwaysKept || keptWindows)
+	}
+	t.KeepsAtEnd = t.KeepsAtEnd || t.KeepsJoins
+}
+
 // reopenWindows forgets which windows a job had discarded before it started. reopenWindows is called when a source is moved, since
 // the records that are read again would otherwise be late.
 func reopenWindows(j jobState) {
@@ -144,7 +206,7 @@ func timesOfFinished(last *holdfastv1.SubtaskCheckpointTimes) *holdfastv1.Subtas
 	}
 	out := &holdfastv1.SubtaskCheckpointTimes{EndedThroughMs: last.EndedThroughMs, Kept: last.Kept}
 	if last.Kept {
-		out.WatermarkMs, out.DataTimeMs = last.WatermarkMs, last.DataTimeMs
+		out.WatermarkMs, out.DataTimeMs, out.JumpedToMs = last.WatermarkMs, last.DataTimeMs, last.JumpedToMs
 	}
 	return out
 }

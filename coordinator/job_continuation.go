@@ -44,7 +44,7 @@ func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	}
 	r.Positions, r.Readings = continuedPositions(j, c), readingsAt(j, c)
 	if c != nil {
-		r.Times, r.Totals, r.ClosedWindows = continuedTimes(j, c, view.ClusterVersion()), totalsAt(j, c), closedWindows(j, c)
+		r.Times, r.Totals, r.ClosedWindows = continuedTimes(j, c, view.ClusterVersion()), totalsAt(j, c), view.closedWindows(j, c)
 	}
 	if view.Has(feature.Withdrawals) {
 		NoteUnstamped(r, j.Spec.Operators...)
@@ -70,7 +70,7 @@ func (view *View) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *hol
 	if s, ok := view.SnapshotOf(jobID, r.CheckpointId); ok && r.From.Job == jobID {
 		return []*Snapshot{s}, nil
 	}
-	out := []*Snapshot{snapshotOf(j, &holdfastv1.Checkpoint{})}
+	out := []*Snapshot{view.snapshotOf(j, &holdfastv1.Checkpoint{})}
 	if s, ok := view.SnapshotOf(r.From.Job, r.CheckpointId); ok {
 		out = append(out, s)
 	}

@@ -267,16 +267,16 @@ func (view *View) SnapshotOf(jobID string, id uint64) (*Snapshot, bool) {
 	if c == nil || !c.Retained {
 		return nil, false
 	}
-	snap := snapshotOf(j, c)
+	snap := view.snapshotOf(j, c)
 	if implied := view.impliedDefaults(); implied == defaults.Release020 { // rule D6 of coordinator/defaults
 		snap.Spec = defaults.InJob(snap.Spec, implied)
 	}
 	return snap, true
 }
 
-func snapshotOf(j jobState, c *holdfastv1.Checkpoint) *Snapshot {
+func (view *View) snapshotOf(j jobState, c *holdfastv1.Checkpoint) *Snapshot {
 	out := &Snapshot{JobID: j.JobId, DirectoryID: directoryID(j), JobName: j.Spec.Name, Spec: proto.CloneOf(j.Spec), Checkpoint: withHandles(c), Sinks: snapshotSinks(j, c.Id),
-		Moved: c.Id == j.LatestCompleted && len(j.Sought) > 0, Totals: totalsAt(j, c), ClosedWindows: closedWindows(j, c), Readings: readingsAt(j, c)}
+		Moved: c.Id == j.LatestCompleted && len(j.Sought) > 0, Totals: totalsAt(j, c), ClosedWindows: view.closedWindows(j, c), Readings: readingsAt(j, c)}
 	for _, v := range j.Vertices {
 		sv := SnapshotVertex{
 			OperatorUID: v.OperatorUid, Chain: slices.Clone(v.Chain), Parallelism: v.Parallelism, KeyGroups: v.KeyGroups, CoPartitioned: v.CoPartitioned,

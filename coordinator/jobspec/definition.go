@@ -27,6 +27,8 @@ func normalizeDefinitions(s *holdfastv1.JobSpec) *holdfastv1.Error {
 			continue
 		case kindNames[kind] == "":
 			return invalid(field, fmt.Sprintf("operator %q has the unknown kind %d", o.Uid, kind))
+		case d.RightOuter && (hasTable || !d.LeftOuter):
+			return invalid(field, fmt.Sprintf("operator %q: right_outer is for a full outer join, which needs left_outer too and cannot be a table join", o.Uid))
 		case windowed != (d.Windows != nil):
 			return invalid(field, fmt.Sprintf("operator %q: windows and window joins must define their windows, and other joins must not", o.Uid))
 		}
@@ -152,6 +154,8 @@ func definitionChange(was, now *holdfastv1.OperatorDefinition) string {
 		return fmt.Sprintf("had %s and now has %s", describeWindows(was.Windows), describeWindows(now.Windows))
 	case was.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && !was.LeftOuter && now.LeftOuter:
 		return "was an inner join, which does not remember the values without a partner, and is now a left join"
+	case was.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && !was.RightOuter && now.RightOuter:
+		return "was a left join, which does not remember the right values without a partner, and is now a full outer join"
 	}
 	return aggregateChange(was.Aggregates, now.Aggregates)
 }

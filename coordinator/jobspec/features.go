@@ -28,6 +28,7 @@ var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.WatermarkStrategy.alignment_group": feature.WatermarkLinks,
 	"holdfast.v1.WatermarkStrategy.follows_sink":    feature.WatermarkLinks,
 	"holdfast.v1.STATE_KIND_TIMERS":                 feature.EventTime,
+	"holdfast.v1.OperatorDefinition.right_outer":    feature.FullJoins,
 	"holdfast.v1.WindowDefinition.months":           feature.CalendarWindows,
 	"holdfast.v1.Operator.built_in":                 feature.Withdrawals,
 	"holdfast.v1.OPERATOR_KIND_BUILT_IN":            feature.Withdrawals,

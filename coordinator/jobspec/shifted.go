@@ -44,14 +44,14 @@ func hasWholeDays(w *holdfastv1.WindowDefinition) bool {
 	return (days || w.GetMonths() > 0) && w.GetOffsetMs()%day == 0 && !w.GetProcessingTime()
 }
 
-// ShiftedResults returns a warning for each left interval join whose results reach an event-time window. An unmatched value may
+// ShiftedResults returns a warning for each outer interval join whose results reach an event-time window. An unmatched value may
 // land in a later window than the user expects. An SQL query would use the value's own timestamp, but the join learns that the
 // value is unmatched only at the end of the interval.
 func ShiftedResults(s *holdfastv1.JobSpec) (warnings []string) {
 	joinBefore := map[string]*holdfastv1.Operator{}
 	for _, o := range s.Operators {
 		d := o.GetDefinition()
-		if d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && d.LeftOuter && d.UpperMs > 0 {
+		if d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && UnmatchedDelayMs(d) > 0 {
 			joinBefore[o.Uid] = o
 			continue
 		}
@@ -65,8 +65,19 @@ func ShiftedResults(s *holdfastv1.JobSpec) (warnings []string) {
 		} else if w.Count == 0 && !w.ProcessingTime {
 			warnings = append(warnings, fmt.Sprintf("the windows of %q count a value that has no partner in the join %q at the end of its interval, %s after "+
 				"its own time, and a pair at the later of its two times. To group by the left value's own time, put its period into the key of the "+
-				"windows, and add up the rows of each period", o.Uid, join.Uid, time.Duration(join.Definition.UpperMs)*time.Millisecond))
+				"windows, and add up the rows of each period", o.Uid, join.Uid, time.Duration(UnmatchedDelayMs(join.Definition))*time.Millisecond))
 		}
 	}
 	return warnings
+}
+
+// UnmatchedDelayMs returns how long after its own time an interval join emits a value without a partner, at most.
+func UnmatchedDelayMs(d *holdfastv1.OperatorDefinition) (delay int64) {
+	if d.GetLeftOuter() {
+		delay = max(delay, d.UpperMs)
+	}
+	if d.GetRightOuter() {
+		delay = max(delay, -d.LowerMs)
+	}
+	return delay
 }

@@ -114,6 +114,9 @@ func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eve
 	}
 	closed := &holdfastv1.ClosedWindows{OperatorUid: uid, ThroughMs: *o.ClosedThroughMs}
 	to.ClosedWindows = append(to.ClosedWindows, closed)
+	if feature.QuietJumps.EnabledAt(cluster) {
+		closed.JumpedToMs = o.JumpedToMs
+	}
 	if feature.Withdrawals.EnabledAt(cluster) {
 		closed.UnstampedThroughMs = o.UnstampedThroughMs
 		coordinator.NoteUnstamped(to, o.Operator)

@@ -39,6 +39,8 @@ type Assignment struct {
 	Inputs, Outputs                         []coordinator.EdgeView
 	// MaxIdleLag has the same meaning as in watermark.Strategy.
 	MaxIdleLag time.Duration
+	// HoldsAtEnds is set if a sender that has ended holds data time.
+	HoldsAtEnds bool
 }
 
 // Client receives the records and events for the client of an attempt. Its methods are called one at a time, with no lock of this package

@@ -67,8 +67,10 @@ func (f *frame) wire(w way) *internalv1.ExchangeFrame {
 	case finished:
 		m.Content = &internalv1.ExchangeFrame_Finished{Finished: true}
 	case mark:
+		newest, joinData := f.mark.LastTimesMs()
 		m.Content = &internalv1.ExchangeFrame_Watermark{Watermark: &internalv1.ExchangeWatermark{
 			TimeMs: f.mark.Time, DataTimeMs: f.mark.DataTimeMs(), Idle: f.mark.Idle, Settled: f.mark.Settled, Vacant: f.mark.Vacant, Loading: f.mark.Loading,
+			NewestMs: newest, JoinDataTimeMs: joinData,
 		}}
 	}
 	return m
@@ -94,7 +96,7 @@ func frameOf(m *internalv1.ExchangeFrame) *frame {
 		w := c.Watermark
 		f.kind, f.mark = mark, watermark.Mark{Time: w.GetTimeMs(), Idle: w.GetIdle(), Settled: w.GetSettled(), Vacant: w.GetVacant(), Loading: w.GetLoading()}
 		if w != nil {
-			f.mark = f.mark.WithDataTimeMs(w.DataTimeMs)
+			f.mark = f.mark.WithDataTimeMs(w.DataTimeMs).WithLastTimesMs(w.NewestMs, w.JoinDataTimeMs)
 		}
 	default:
 		return nil

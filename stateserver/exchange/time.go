@@ -48,6 +48,9 @@ func newQueueTime(a *Assignment, inlets []*inlet) *queueTime {
 	}
 	if a.MaxIdleLag > 0 {
 		least.KeepDataTime(watermark.None, a.MaxIdleLag)
+		if a.HoldsAtEnds {
+			least.HoldAtEnds()
+		}
 	}
 	t := &queueTime{least: least, told: watermark.Mark{Time: watermark.None, Loading: least.Mark().Loading}, done: watermark.Start}
 	if len(tables) > 0 {

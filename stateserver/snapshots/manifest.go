@@ -43,6 +43,7 @@ func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMet
 		}
 		if i := slices.IndexFunc(snap.ClosedWindows, func(c *holdfastv1.ClosedWindows) bool { return c.OperatorUid == o.Uid }); i >= 0 {
 			op.ClosedThroughMs, op.UnstampedThroughMs = new(snap.ClosedWindows[i].ThroughMs), snap.ClosedWindows[i].UnstampedThroughMs
+			op.JumpedToMs = snap.ClosedWindows[i].JumpedToMs
 		}
 		m.Operators = append(m.Operators, op)
 	}

@@ -40,6 +40,8 @@ type barrier struct {
 	time, passedOn *watermark.Mark
 	// `end` is nil unless the cut is after the end of the input.
 	end *cutAtEnd
+	// jumpedTo is the client's watermark at the cut if that had jumped, and otherwise nil.
+	jumpedTo *int64
 }
 
 // `barriers` drives the checkpoints of the attempt that a stream holds. session.mu guards this struct.
@@ -67,9 +69,10 @@ func (b *barrier) send(checkpoint uint64, triggeredMs int64, first, now time.Tim
 }
 
 // `pass` records the client's cut. It ignores a repeated cut, and the cut of any other checkpoint.
-func (b *barrier) pass(checkpoint uint64, now time.Time, at, passedOn *watermark.Mark, end *cutAtEnd) {
+func (b *barrier) pass(checkpoint uint64, now time.Time, at, passedOn *watermark.Mark, end *cutAtEnd, jumpedTo *int64) {
 	if checkpoint == b.checkpoint && b.state == barrierSent {
 		b.state, b.passedAt, b.time, b.passedOn, b.end = barrierPassed, now, at, passedOn, end
+		b.jumpedTo = jumpedTo
 	}
 }
 
@@ -79,7 +82,7 @@ func (b *barrier) times(checkpoint uint64, now time.Time) *holdfastv1.SubtaskChe
 	if checkpoint != b.checkpoint || b.state == noBarrier {
 		return nil
 	}
-	out := &holdfastv1.SubtaskCheckpointTimes{StartDelayUs: uint64(b.startDelay.Microseconds()), AlignmentUs: b.alignment}
+	out := &holdfastv1.SubtaskCheckpointTimes{StartDelayUs: uint64(b.startDelay.Microseconds()), AlignmentUs: b.alignment, JumpedToMs: b.jumpedTo}
 	if m := b.time; m != nil {
 		out.WatermarkMs, out.DataTimeMs = new(m.Time), m.DataTimeMs()
 	}
@@ -157,7 +160,7 @@ func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 			passedOn.Vacant = false
 		}
 	}
-	bs.newest.pass(n, x.node.Now(), at, passedOn, end)
+	bs.newest.pass(n, x.node.Now(), at, passedOn, end, h.time.jumpedToMs())
 	if h.output == nil || n > bs.newest.checkpoint || n <= bs.completed || !h.output.noteCut(n) {
 		return
 	}

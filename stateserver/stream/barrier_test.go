@@ -41,9 +41,9 @@ func TestBarrierTimes_WhatThisHostSaw(t *testing.T) {
 		t.Fatalf("no barrier was sent: %v", got)
 	}
 	b.send(7, trigger.UnixMilli(), time.Time{}, at(5))
-	b.pass(6, at(6), nil, nil, nil) // late, of an older checkpoint
-	b.pass(7, at(25), nil, nil, nil)
-	b.pass(7, at(29), nil, nil, nil) // the first counts
+	b.pass(6, at(6), nil, nil, nil, nil) // late, of an older checkpoint
+	b.pass(7, at(25), nil, nil, nil, nil)
+	b.pass(7, at(29), nil, nil, nil, nil) // the first counts
 	if got := b.times(7, at(125)); got.GetStartDelayUs() != 5_000 || got.GetSyncUs() != 20_000 || got.GetAsyncUs() != 100_000 {
 		t.Fatalf("times: %v", got)
 	}

@@ -2,7 +2,6 @@ package stream
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
@@ -44,8 +43,7 @@ func (t *heldTime) noticeEarlyTimers(split uint32, newest int64) {
 	if newest > t.told.Time || t.told.Time == watermark.End || !known && t.early.repeats {
 		return
 	}
-	shown := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
 	t.x.notify(t.early.source, "timers-before-records", fmt.Sprintf("a record of %s came in order after a silence in which the watermark had moved to %s. "+
 		"Timers of event time up to then have fired without it, and what they have emitted is not withdrawn. "+
-		"To let only records fire timers, put final() before the function, or use strict time (pipeline.strict-time)", shown(newest), shown(t.told.Time)))
+		"To let only records fire timers, put final() before the function, or use strict time (pipeline.strict-time)", shownTime(newest), shownTime(t.told.Time)))
 }

@@ -32,6 +32,7 @@ func (x *session) openEdges(f facts) {
 	h.edges.port = x.s.cfg.Exchange.Open(exchange.Assignment{
 		JobID: x.jobID, Subtask: h.subtask, Epoch: h.token, Index: a.SubtaskIndex, Parallelism: a.Parallelism, KeyGroupStart: a.KeyGroupStart, KeyGroupEnd: a.KeyGroupEnd,
 		AtLeastOnce: f.subtask.AtLeastOnce, EventTime: a.EventTime, Inputs: f.inputs, Outputs: f.outputs, MaxIdleLag: f.time.MaxIdleLag,
+		HoldsAtEnds: f.time.HoldsAtEnds,
 	}, edgeClient{x, h.token})
 }
 
@@ -53,7 +54,7 @@ func (c edgeClient) held(do func()) {
 // Input implements [exchange.Client].
 func (c edgeClient) Input(m *holdfastv1.Input) {
 	c.held(func() {
-		c.x.hold.time.noticeReopened(m.GetBatch())
+		c.x.hold.time.noticeReopened(m)
 		c.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Input{Input: m}})
 	})
 }

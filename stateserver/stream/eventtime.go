@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/overdue"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
@@ -32,7 +33,7 @@ type heldTime struct {
 	// `told` is the newest watermark sent to the client. underWay holds the watermarks that the client has not passed on yet; a
 	// source has at most one.
 	told     watermark.Mark
-	underWay []watermark.Mark
+	underWay []sentMark
 	// `last` is set once the source has processed its last record.
 	last bool
 	// hasDataTime is set if data time is tracked separately. Otherwise data time equals the watermark.
@@ -51,7 +52,13 @@ type heldTime struct {
 	end inputEnd
 	// `early` detects timers that the clock has fired too early.
 	early earlyTimers
+	// `jump` moves the client's watermark past the results that `overdue` finds. No other mark in this struct includes the jump.
+	jump    watermark.Jump
+	overdue *overdue.Finder
 }
+
+// sentMark is a mark of the subtask, and the mark that the client got for it.
+type sentMark struct{ mark, client watermark.Mark }
 
 // timeCut is the event time in a snapshot: the watermark and, for a source, the highest timestamp of each split.
 type timeCut struct {
@@ -69,6 +76,8 @@ func (x *session) beginTime(f facts) {
 	t.ordered.atEnd, t.passed, t.followed = watermark.None, watermark.Start, f.followed
 	t.passedBefore = watermark.Mark{Time: f.time.PassedWatermark}.WithDataTime(f.time.PassedDataTime)
 	t.hasDataTime, t.end = f.time.MaxIdleLag > 0, newInputEnd(f)
+	t.overdue = f.overdue
+	t.jump.To(f.time.JumpedTo)
 	x.hold.time = t
 	if len(f.assign.Inputs) > 0 {
 		x.hold.edges.port.TimeFrom(from)
@@ -251,11 +260,15 @@ func (t *heldTime) forward(m watermark.Mark) {
 // pushWatermark sends the client a watermark.
 func (t *heldTime) pushWatermark(m watermark.Mark) {
 	if m.Time == watermark.End && t.end.closes {
-		m = watermark.Ended(watermark.End)
+		m = m.Closed()
 	}
-	t.told, t.underWay, t.cutAt = m, append(t.underWay, m), m.Before(t.cutAt)
-	w := &holdfastv1.Watermark{FencingToken: t.x.hold.token, TimeMs: m.Time, DataTimeMs: m.DataTimeMs(), Idle: m.Idle, TablesLoading: m.Loading, Pause: t.ordered.pause}
+	own := t.clientMark(m)
+	t.told, t.underWay, t.cutAt = m, append(t.underWay, sentMark{m, own}), m.Before(t.cutAt)
+	w := &holdfastv1.Watermark{FencingToken: t.x.hold.token, TimeMs: own.Time, DataTimeMs: own.DataTimeMs(), Idle: m.Idle, TablesLoading: m.Loading, Pause: t.ordered.pause}
 	w.StateNearLimit, w.TablesEnded = t.room.full, m.TablesEnded
+	if t.end.keepsJoins {
+		_, w.JoinDataTimeMs = m.LastTimesMs()
+	}
 	if t.ordered.atEnd != watermark.None {
 		w.TimeAtEndMs = new(t.ordered.atEnd)
 	}
@@ -277,14 +290,14 @@ func (x *session) onWatermarkPassed(f *holdfastv1.WatermarkPassed) {
 func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 	m := watermark.Mark{Time: f.TimeMs, Idle: f.Idle}
 	switch {
-	case len(t.underWay) > 0 && t.underWay[0].Time == m.Time && t.underWay[0].Idle == m.Idle:
-		m = t.underWay[0]
+	case len(t.underWay) > 0 && t.underWay[0].client.Time == m.Time && t.underWay[0].client.Idle == m.Idle:
+		m = t.underWay[0].mark
 		if f.StateNearLimit {
 			t.room.giveUp(m, keyIsFull)
 		}
 		t.underWay = t.underWay[1:]
 	case t.resumed:
-		t.resume(m.WithDataTimeMs(f.DataTimeMs))
+		t.resume(t.withoutJump(m.WithDataTimeMs(f.DataTimeMs)))
 		return
 	default:
 		t.x.fail(failure.Violation("15.3", fmt.Sprintf("WatermarkPassed: %s, but %s; pass each Watermark on once, unchanged and in order", markText(m), t.next())))
@@ -395,7 +408,7 @@ func (t *heldTime) next() string {
 	if len(t.underWay) == 0 {
 		return "none is to be passed on"
 	}
-	return markText(t.underWay[0]) + " is next"
+	return markText(t.underWay[0].client) + " is next"
 }
 
 func markText(m watermark.Mark) string { return fmt.Sprintf("time %d (idle: %v)", m.Time, m.Idle) }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
+	"github.com/holdfast-io/holdfast/stateserver/overdue"
 )
 
 // `facts` is a consistent view of everything in this node's state that concerns a stream.
@@ -63,6 +64,8 @@ type assignment struct {
 	unfinished []unfinished
 	// `time` is the event time in the attempt's restore point.
 	time coordinator.RestoredTime
+	// `overdue` is nil unless the chain can have overdue results.
+	overdue *overdue.Finder
 }
 
 func assignmentOf(view *coordinator.View, subtask uint64) assignment {
@@ -73,6 +76,7 @@ func assignmentOf(view *coordinator.View, subtask uint64) assignment {
 	if a.assign.GetEventTime() {
 		a.time = view.RestoredTimeOf(subtask)
 	}
+	a.overdue = overdueFinder(view, subtask)
 	return a
 }
 

@@ -3,7 +3,6 @@ package stream
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
@@ -16,37 +15,70 @@ type inputEnd struct {
 	closes bool
 	// `keeps` is set if the job keeps some windows or joins for a later run.
 	keeps bool
-	// `closed` lists the windows that an earlier run has closed. An entry is removed once a record arrives for one of that entry's
-	// windows.
+	// keepsJoins is set if interval joins and as-of joins are kept even where windows close (rule U10).
+	keepsJoins bool
+	// `joins` has the definitions of the chain's joins without windows, by uid.
+	joins map[string]*holdfastv1.OperatorDefinition
+	// tableEdges lists the edges that carry the table of a plain table join.
+	tableEdges []uint32
+	// `closed` lists the operators whose results an earlier run has emitted for good. An entry is removed once it is reported.
 	closed []*holdfastv1.ClosedWindows
 }
 
 func newInputEnd(f facts) inputEnd {
-	e := inputEnd{closes: f.time.ClosesAtEnd, keeps: f.time.KeepsAtEnd}
+	e := inputEnd{closes: f.time.ClosesAtEnd, keeps: f.time.KeepsAtEnd, keepsJoins: f.time.KeepsJoins, joins: f.time.Joins}
+	for _, in := range f.inputs {
+		if in.TableOf == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN {
+			e.tableEdges = append(e.tableEdges, in.ID)
+		}
+	}
+	covered := f.time.Watermark // an older record is counted as late, or revises the results
+	if e.closes {
+		covered = f.time.DataTime
+	}
 	for _, c := range f.assign.ClosedWindows {
-		if c.EndedThroughMs != nil && *c.EndedThroughMs > f.time.Watermark {
+		if c.EndedThroughMs != nil && (*c.EndedThroughMs > covered || e.isPlainTableJoin(c.OperatorUid)) {
 			e.closed = append(e.closed, c)
 		}
 	}
 	return e
 }
 
-// noticeReopened reports the first record that falls into windows that an earlier run has already emitted and discarded.
-func (t *heldTime) noticeReopened(input *holdfastv1.OutputBatch) {
-	if t == nil || len(t.end.closed) == 0 || len(input.GetTimestampsMs()) == 0 {
+func (e *inputEnd) isPlainTableJoin(uid string) bool {
+	return e.joins[uid].GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN
+}
+
+// noticeReopened reports the first record that might have changed the results of an earlier run.
+func (t *heldTime) noticeReopened(input *holdfastv1.Input) {
+	times := input.GetBatch().GetTimestampsMs()
+	if t == nil || len(t.end.closed) == 0 || len(times) == 0 {
 		return
 	}
-	oldest := slices.Min(input.TimestampsMs)
+	oldest, isRow := slices.Min(times), slices.Contains(t.end.tableEdges, input.EdgeId)
 	t.end.closed = slices.DeleteFunc(t.end.closed, func(c *holdfastv1.ClosedWindows) bool {
-		if oldest > c.GetEndedThroughMs() {
-			return false
+		text := t.end.reopenedText(c, oldest, isRow)
+		if text != "" {
+			t.x.notify(c.OperatorUid, "reopened", text+" run the job over all input with `holdfast run --fresh`")
 		}
-		t.x.notify(c.OperatorUid, "reopened", fmt.Sprintf("a record of %s belongs to a time for which an earlier run has emitted the "+
-			"results of %q. That run's windows are gone, so new results for that time include only the new records. For whole "+
-			"results, write them only to an upsert table in default time, or run the job over all input with `holdfast run "+
-			"--fresh`", time.UnixMilli(oldest).UTC().Format(time.RFC3339Nano), c.OperatorUid))
-		return true
+		return text != ""
 	})
+}
+
+// reopenedText returns the start of the notice for a record with the given timestamp, or "" if the record needs none.
+func (e *inputEnd) reopenedText(c *holdfastv1.ClosedWindows, at int64, isRow bool) string {
+	switch plain := e.isPlainTableJoin(c.OperatorUid); {
+	case plain && isRow:
+		return fmt.Sprintf("the table of %q has new rows, but the results that an earlier run has emitted stay as they are. "+
+			"To join the earlier values with these rows too,", c.OperatorUid)
+	case plain, isRow, at > c.GetEndedThroughMs():
+		return ""
+	}
+	text := fmt.Sprintf("a record of %s belongs to a time for which an earlier run has emitted the results of %q. ", shownTime(at), c.OperatorUid)
+	if e.joins[c.OperatorUid] != nil {
+		return text + "Those results are not withdrawn, and the record may miss partners that the join has discarded. For the results of a single run,"
+	}
+	return text + "That run's windows are gone, so new results for that time include only the new records. For whole results, " +
+		"write them only to an upsert table in default time, or"
 }
 
 // putLastTimes adds event times to the last positions of a source, if a later run will continue the job's time. That run needs
@@ -71,7 +103,26 @@ func (t *heldTime) endAtCut(f *holdfastv1.BarrierPassed) *cutAtEnd {
 	if t == nil || f.EndedThroughMs == nil || t.told.Time != watermark.End {
 		return nil
 	}
-	return &cutAtEnd{through: min(*f.EndedThroughMs, watermark.End-1), data: t.told.DataTime()}
+	through := *f.EndedThroughMs
+	if t.told.DataTime() == watermark.End {
+		through = max(through, t.joinedThrough())
+	}
+	return &cutAtEnd{through: min(through, watermark.End-1), data: t.told.DataTime()}
+}
+
+// joinedThrough returns the time up to which the joins of a closed chain cannot treat a record of a next run as a single run would.
+func (t *heldTime) joinedThrough() int64 {
+	through := watermark.None
+	for _, d := range t.end.joins {
+		switch kept := t.told.JoinDataTime(); {
+		case d.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN:
+		case d.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && !d.LeftOuter && !d.RightOuter && kept != watermark.End:
+			through = max(through, t.cutAt.DataTime(), kept) // no record changes a pair
+		default:
+			through = max(through, t.cutAt.DataTime(), t.told.Newest())
+		}
+	}
+	return through
 }
 
 // putInto adds the end-of-input times to the times of a checkpoint. Windows that are kept for a later run have already fired and

@@ -12,6 +12,8 @@ type dataTime struct {
 	busy  time.Duration
 	heard []time.Duration
 	last  time.Time
+	// See Least.HoldAtEnds.
+	holdsAtEnds bool
 }
 
 // pauseParts limits how much one gap between deliveries adds to dataTime.busy: at most 1/pauseParts of maxIdleLag.
@@ -47,6 +49,9 @@ func (d *dataTime) move(l *Least) {
 			shown = max(shown, minus(newest, d.maxIdleLag.Milliseconds()))
 		}
 		least, held = min(least, shown), true
+	}
+	if d.holdsAtEnds {
+		least = min(least, l.joinsEndedAt())
 	}
 	if held {
 		d.at = max(d.at, least)

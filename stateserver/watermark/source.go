@@ -174,7 +174,9 @@ func (s *Source) Last(now time.Time) {
 func (s *Source) Drain() { s.end = new(Ended(End)) }
 
 // Mark returns the current event time.
-func (s *Source) Mark(now time.Time) Mark {
+func (s *Source) Mark(now time.Time) Mark { return s.withNewest(s.mark(now)) }
+
+func (s *Source) mark(now time.Time) Mark {
 	if s.end != nil {
 		return *s.end
 	}

@@ -31,6 +31,8 @@ type Mark struct {
 	// `lags` is set if data time is earlier than Time. `data` then holds the data time.
 	lags bool
 	data int64
+	// See the methods Newest and JoinDataTime.
+	newest, joinData optional
 }
 
 // Ended returns the mark of an input that ended at the given data time. A later run of the job may continue from that time (rule
@@ -76,6 +78,9 @@ func (m Mark) hasTime() bool { return m.Time != None && !m.Vacant }
 // Active returns a copy of m that is not idle.
 func (m Mark) Active() Mark {
 	m.Idle, m.Settled, m.Vacant = false, false, false
+	if m.Time != End {
+		m.newest = optional{}
+	}
 	return m
 }
 
@@ -144,6 +149,10 @@ func (l *Least) KeepDataTime(from int64, maxIdleLag time.Duration) {
 	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs))}
 }
 
+// HoldAtEnds makes a stream that has ended hold data time, because a next run continues that stream (rule U10). Call it after
+// KeepDataTime.
+func (l *Least) HoldAtEnds() { l.data.holdsAtEnds = true }
+
 // Add adds an input whose time is unknown.
 func (l *Least) Add(in Input) {
 	l.inputs, l.kinds, l.base = append(l.inputs, Mark{Time: None, Loading: in.Loads}), append(l.kinds, in), append(l.base, None)
@@ -181,9 +190,9 @@ func (l *Least) Delivered(input int, now time.Time) {
 // Mark returns the current event time.
 func (l *Least) Mark() Mark {
 	if l.data == nil {
-		return l.now
+		return l.withLastTimes(l.now)
 	}
-	return l.now.WithDataTimeMs(&l.data.at)
+	return l.withLastTimes(l.now.WithDataTimeMs(&l.data.at))
 }
 
 // HeldBackBy returns the input that holds back the watermark, or -1.
