@@ -29,3 +29,30 @@ export function keyEncoder<K>(type: Codec<K>): (key: K) => Encoded {
     return encoded
   }
 }
+
+/** The bytes that stand for a key that matches nothing in a join (docs/internals/protocol.md, 16.12). */
+export const NULL_KEY: Buffer = Buffer.from("ff6e756c6cfff87f", "hex")
+
+/** Returns the parts of a key that have no parts themselves. */
+function leaves(key: unknown): unknown[] {
+  if (typeof key !== "object" || key === null || ArrayBuffer.isView(key)) return [key]
+  return (key instanceof Map || key instanceof Set ? [...key.values()] : Object.values(key)).flatMap(leaves)
+}
+
+/**
+ * Creates the check of a join's keys, which reports whether a key can have partners. As in SQL, a key that is null or has a null
+ * part cannot. The check warns about keys that mix numbers and bigints, whose bytes differ even if they are equal.
+ */
+export function joinKeyCheck(): (key: unknown, type: string) => boolean {
+  let first: string[] | undefined
+  return (key, type) => {
+    if (type !== "json" && typeof key !== "object") return key !== undefined
+    const parts = leaves(key)
+    if (parts.some((part) => part == null)) return false
+    first ??= parts.map((part) => typeof part)
+    const mixes = (part: unknown, i: number) =>
+      typeof part === "number" ? first?.[i] === "bigint" : typeof part === "bigint" && first?.[i] === "number"
+    if (parts.some(mixes)) warnOnce("the keys of a join mix numbers and bigints, which may not match if equal. Use one type")
+    return true
+  }
+}

@@ -61,7 +61,9 @@ const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
 function connect(job: Job, env: Environment, configFile: string, replies: Replies): Worker {
   const about = { host: hostname(), pid: process.pid, reports: true }
-  const plan = { ...job.plan, ...about, environment: forwarded(env), configFile, release: release(), client: CLIENT }
+  // A node that would ignore rightOuter refuses the kind outerJoin.
+  const steps = job.plan.steps.map((step) => (step.join?.rightOuter ? { ...step, join: undefined, outerJoin: step.join } : step))
+  const plan = { ...job.plan, ...about, steps, environment: forwarded(env), configFile, release: release(), client: CLIENT }
   checkSize(Plan.encode(plan).finish().length)
   return new Worker(new URL("./connection.js", import.meta.url), {
     workerData: { plan, access: access(env), replies },

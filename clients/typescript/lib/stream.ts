@@ -14,7 +14,7 @@ import { after, behind, type Edge, each, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, kafkaSink } from "./kafka.js"
-import { keyEncoder } from "./keys.js"
+import { joinKeyCheck, keyEncoder, NULL_KEY } from "./keys.js"
 import type { FileSinkOptions, KafkaSinkOptions, OperatorOptions, RecordErrorAction } from "./options.js"
 import { type PostgresSinkOptions, postgresSink } from "./postgres.js"
 import { type ProcessFunction, type ProcessOptions, processStep, type Result } from "./process.js"
@@ -33,7 +33,13 @@ const listOf = <T>(codec: Codec<T>, list: Buffer | null) => unpack(list).map((on
 export const sideOutput = <T>(codec: Codec<T> = anything): SideOutput<T> => ({ codec })
 
 /** How values are routed to a subtask of the next operator. `mark` sets a row's key. */
-type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row, value: T): void }
+type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row, value: T, side?: JoinSide): void }
+
+/** One input of a join. An outer side emits its values that have no partner. */
+type JoinSide = { outer: boolean; canMatch(key: unknown, type: string): boolean }
+
+/** A result of an outer join. */
+type Joined<K, L, R> = { key: K; left: L; right: R }
 
 /**
  * The options of a stateless function. With a policy, the function runs in its own step, and its input goes through the stream's
@@ -142,14 +148,20 @@ export class Flow<K, T> {
   }
 
   /** Adds an output to each step that produces these values. `write` is for steps that need a specific form. */
-  protected edges(argument = 0, write?: (row: Row, value: T, at: Instance) => unknown, mayChange = false): Edge[] {
+  protected edges(
+    argument = 0,
+    write?: (row: Row, value: T, at: Instance) => unknown,
+    mayChange = false,
+    side?: JoinSide,
+  ): Edge[] {
     const { partitioning, key, mark } = this.route
     return this.taps.map((tap) => {
       const output = tap.vertex.outputs++
       const complete = write ?? (tap.given === this.codec ? undefined : encodeWith(this.codec))
       tap.add((value, at) => {
         const row: Row = { cause: at.row, value: undefined, key: undefined, timestamp: at.assigned }
-        mark?.(row, value)
+        mark?.(row, value, side)
+        if (row.key === NULL_KEY && !side?.outer) return
         return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
       const { vertex: from, functions, revisions } = tap
@@ -233,16 +245,17 @@ export class Stream<T> extends Flow<undefined, T> {
 
   /**
    * Sends each value to the subtask that owns the value's key. The key is a string unless `type` is given. `coPartitioned`
-   * declares that the source is already partitioned by that key.
+   * declares that the source is already partitioned by that key. Only a join takes `null` or `undefined` as a key.
    */
   keyBy<K = string>(
-    f: (value: T) => NoInfer<K>,
+    f: (value: T) => NoInfer<K> | null | undefined,
     options: { type?: Codec<K>; coPartitioned?: boolean } = {},
   ): KeyedStream<NoInfer<K>, T> {
     const { type = string as Codec<K>, coPartitioned } = options
     const encode = keyEncoder(type)
-    const mark = (row: Row, value: T) => {
-      row.key = encode(f(value))
+    const mark = (row: Row, value: T, side?: JoinSide) => {
+      const key = f(value) as K
+      row.key = !side || side.canMatch(key, type.type) ? encode(key) : NULL_KEY
     }
     const partitioning = coPartitioned ? Partitioning.CO_PARTITIONED : Partitioning.BY_KEY
     return new KeyedStream(this.taps, this.codec, { partitioning, key: type, mark })
@@ -321,9 +334,11 @@ export class Stream<T> extends Flow<undefined, T> {
       new Promise((resolve, reject) =>
         process.stdout.write(`${lines.join("\n")}\n`, (error) => (error ? reject(error) : resolve(0))),
       )
-    return this.map((value) => line(value).toWellFormed(), { name: "print" })
+    const sink = this.map((value) => line(value).toWellFormed(), { name: "print" })
       .as(string)
       .forEach(write)
+    sink.vertex.step.name = "Sink: Print" // the nodes know this name (T10)
+    return sink
   }
 
   /**
@@ -608,14 +623,34 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     return this.#builtIn(options, { operator, result: same }).as(this.codec)
   }
 
-  /** Emits the pairs of values that have the same key and match by the given options. */
+  /**
+   * Emits the pairs of values that have the same key and match by the given options. As in SQL, a key that is `null` or
+   * `undefined`, or has such a part, matches nothing.
+   */
   join<R>(right: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R }> {
-    return this.#join(right, how, false) as Stream<{ key: K; left: T; right: R }>
+    return this.#join(right, how, "inner") as Stream<{ key: K; left: T; right: R }>
   }
 
-  /** Like {@link join}, but a left value that can no longer get a partner is emitted alone. */
+  /**
+   * Like {@link join}, but a left value that can no longer get a partner is emitted alone. If its key matches nothing, the
+   * result's `key` is `null`.
+   */
   leftJoin<R>(right: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R | undefined }> {
-    return this.#join(right, how, true)
+    return this.#join(right, how, "left") as Stream<Joined<K, T, R | undefined>>
+  }
+
+  /** Like {@link leftJoin}, but a right value that can no longer get a partner is emitted alone too. It takes no table. */
+  fullJoin<R>(
+    right: KeyedStream<K, R>,
+    how: Exclude<JoinOptions<R>, { table: string }>,
+  ): Stream<{ key: K | null; left: T | undefined; right: R | undefined }> {
+    if ("table" in how) {
+      throw new TypeError(
+        "a table join cannot be a full outer join, because a row can get a partner at any later time: " +
+          "use leftJoin, or the option window or between",
+      )
+    }
+    return this.#join(right, how, "full")
   }
 
   /**
@@ -671,32 +706,38 @@ export class KeyedStream<K, T> extends Flow<K, T> {
   }
 
   /** Returns the edges of a join's right side, and the codec of the values that the join stores. */
-  #rights<R>(other: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>): [Edge[], Codec<R>] {
+  #rights<R>(other: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>, side: JoinSide): [Edge[], Codec<R>] {
     const stored = (codec: Codec<R>, value: R) => ("table" in how && how.deletes?.(value) ? null : codec.encode(value))
     if (other instanceof KeyedStream) {
-      const edges = other.edges(1, (row, value) => {
+      const write = (row: Row, value: R) => {
         row.value = stored(other.codec, value)
-      })
-      return [edges, other.codec]
+      }
+      return [other.edges(1, write, false, side), other.codec]
     }
     if (!("table" in how)) throw new TypeError('a join with asTable() needs the option table: "newest" or "as-of"')
     const keyOf = (change: Change<R>) => other.key({ ...change.before, ...change.key, ...change.after } as R)
     const changes = other.changes.keyBy<K>(keyOf, { type: this.route.key })
     const type = changedRows<R>(changes.codec)
-    const edges = changes.edges(1, (row, change) => {
+    const write = (row: Row, change: Change<R>) => {
       const present = change.after && Object.fromEntries(Object.entries(change.after).filter(([, field]) => field !== undefined))
       row.value = present ? stored((type?.partial ?? anything) as Codec<R>, present as R) : null
-    })
-    return [edges, type ?? anything]
+    }
+    return [changes.edges(1, write, false, side), type ?? anything]
   }
 
-  #join<R>(other: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>, leftOuter: boolean) {
-    const [rights, codec] = this.#rights(other, how)
-    const join = { ...joinKind(how), leftOuter, leftType: this.codec.type, rightType: codec.type, mergesRows: "changes" in other }
-    const vertex = new Vertex({ ...placed(how, "join"), join }, [...this.edges(0, encodeWith(this.codec)), ...rights])
-    const pairs = behind<{ key: K; left: T; right: R | undefined }>(vertex, (at, tap) => {
-      const [left, right] = [at.cells.values.read(this.codec, at.row), at.cells.rights.bytes(at.row)]
-      return tap.put({ key: this.#key(at), left, right: right ? decode(codec, right) : undefined }, at)
+  #join<R>(other: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>, kind: "inner" | "left" | "full") {
+    const [leftOuter, rightOuter, canMatch] = [kind !== "inner", kind === "full", joinKeyCheck()]
+    const [rights, codec] = this.#rights(other, how, { outer: rightOuter, canMatch })
+    const lefts = this.edges(0, encodeWith(this.codec), false, { outer: leftOuter, canMatch })
+    const types = { leftType: this.codec.type, rightType: codec.type }
+    const join = { ...joinKind(how), ...types, leftOuter, rightOuter, mergesRows: "changes" in other }
+    const vertex = new Vertex({ ...placed(how, "join"), join }, [...lefts, ...rights])
+    const pairs = behind<Joined<K | null, T | undefined, R | undefined>>(vertex, (at, tap) => {
+      const { keys, values, rights } = at.cells
+      const [hasLeft, hasRight] = [!rightOuter || !values.isNull(at.row), !rights.isNull(at.row)]
+      const key = !(hasLeft && hasRight) && keys.bytes(at.row)?.equals(NULL_KEY) ? null : this.#key(at)
+      const left = hasLeft ? values.read(this.codec, at.row) : undefined
+      return tap.put({ key, left, right: hasRight ? rights.read(codec, at.row) : undefined }, at)
     })
     return new Stream([pairs])
   }

@@ -1,11 +1,13 @@
 // Joins for the test helper. They keep every record, and produce the same results as a node.
 import { type Join, JoinKind, type WindowAssigner } from "./generated/simple.js"
+import { NULL_KEY } from "./keys.js"
 import { isWithdrawn, type Label, type Stamp, withdraw } from "./testlabels.js"
 import { type Host, type Item, inOrder, type Keyed, panes } from "./testwindows.js"
 
 const isLateRevision = ({ label }: Item) => !!label?.revision && !label.stamp
-const pairOf = (left: Item, right: Item | undefined, time: number, label?: Label): Item => ({
-  ...left,
+const canMatch = ({ key }: Item) => !key?.equals(NULL_KEY)
+const pairOf = (left: Item | undefined, right: Item | undefined, time: number, label?: Label): Item => ({
+  ...(left ?? { ...(right as Item), value: null }),
   right: right?.value ?? null,
   time,
   label,
@@ -17,78 +19,88 @@ export function join(how: Join, host: Host): Keyed {
   return how.kind === JoinKind.TABLE ? tableJoin(how, host) : asOfJoin(how, host)
 }
 
-function windowJoin({ assigner, leftOuter, allowedLatenessMs }: Join, host: Host): Keyed {
+function windowJoin({ assigner, leftOuter, rightOuter, allowedLatenessMs }: Join, host: Host): Keyed {
   return panes(assigner as WindowAssigner, Number(allowedLatenessMs), host, async ({ end, sides }, label) => {
-    const rights = inOrder(sides[1], host)
-    for (const left of inOrder(sides[0], host)) {
-      for (const right of rights.length || !leftOuter ? rights : [undefined]) await host.put(pairOf(left, right, end - 1, label))
+    const [lefts, rights] = [inOrder(sides[0], host), inOrder(sides[1], host)]
+    const emit = (left?: Item, right?: Item) => host.put(pairOf(left, right, end - 1, label))
+    if (lefts.some(canMatch) && rights.length) {
+      for (const left of lefts) for (const right of rights) await emit(left, right)
+      return
     }
+    for (const left of leftOuter ? lefts : []) await emit(left, undefined)
+    for (const right of rightOuter ? rights : []) await emit(undefined, right)
   })
 }
 
-/** A value of an interval join. A left value has the stamps of its pairs and of its unmatched result. */
-type Kept = Item & { pairs: Map<Kept, Stamp | undefined>; alone?: Stamp }
+/** One input of an interval join. A partner's time minus a value's time is between `lower` and `upper`. */
+type Side = { lower: number; upper: number; outer: boolean }
 
-function intervalJoin({ leftOuter, lowerMs, upperMs }: Join, host: Host): Keyed {
-  const [lefts, rights, lower, upper] = [new Set<Kept>(), new Set<Kept>(), Number(lowerMs), Number(upperMs)]
+/** A value of an interval join, with the stamps of its pairs and of its unmatched result. */
+type Kept = Item & { side: Side; pairs: Map<Kept, Stamp | undefined>; unmatched?: Stamp }
+
+function intervalJoin({ leftOuter, rightOuter, lowerMs, upperMs }: Join, host: Host): Keyed {
+  const left: Side = { lower: Number(lowerMs), upper: Number(upperMs), outer: leftOuter }
+  const right: Side = { lower: -left.upper, upper: -left.lower, outer: rightOuter }
+  const values = new Set<Kept>()
   const untilFinal = host.strict || host.takesProvisional // a value then stays at least until its own time
+  const endOf = ({ time, side }: Kept) => time + Math.max(side.upper, 0)
+  const expiryOf = (item: Kept) => (untilFinal ? endOf(item) : item.time + item.side.upper)
+  const emit = (item: Kept, partner: Kept | undefined, time: number, label?: Label) =>
+    host.put(item.side === left ? pairOf(item, partner, time, label) : pairOf(partner, item, time, label))
 
-  async function emitAlone(left: Kept): Promise<void> {
-    if (!leftOuter || !lefts.has(left) || left.pairs.size || left.alone) return
-    left.alone = { replaces: [] }
-    await host.put(pairOf(left, undefined, left.time + Math.max(upper, 0), { stamp: left.alone, revision: false }))
+  async function emitUnmatched(item: Kept): Promise<void> {
+    if (!item.side.outer || !values.has(item) || item.pairs.size || item.unmatched) return
+    item.unmatched = { replaces: [] }
+    await emit(item, undefined, endOf(item), { stamp: item.unmatched, revision: false })
   }
 
   /**
-   * Schedules the unmatched result of a left value. If the value is behind the watermark, its partner is probably in the same
+   * Schedules the unmatched result of a value. If the value is behind the watermark, its partner is probably in the same
    * backlog, so the value waits as if its time were the current watermark.
    */
-  function awaitPartner(left: Kept, promptly: boolean): void {
-    const due = left.time + (untilFinal ? Math.max(upper, 0) : upper)
-    const time = due > host.now() || promptly || host.strict ? due : host.now() + Math.max(upper, 1)
-    host.at(time, "event", () => emitAlone(left), host.strict && !promptly)
+  function awaitPartner(item: Kept, promptly: boolean): void {
+    const due = expiryOf(item)
+    const time = due > host.now() || promptly || host.strict ? due : host.now() + Math.max(item.side.upper, 1)
+    host.at(time, "event", () => emitUnmatched(item), host.strict && !promptly)
   }
 
-  async function emitPair(left: Kept, right: Kept, revision: boolean): Promise<void> {
-    const { alone } = left
-    const stamp = alone || left.label?.stamp || right.label?.stamp ? { replaces: alone ? [alone] : [] } : undefined
-    left.pairs.set(right, stamp)
-    left.alone = undefined
-    await host.put(pairOf(left, right, Math.max(left.time, right.time), stamp && { stamp, revision }))
-    withdraw(alone)
+  async function emitPair(arrived: Kept, other: Kept): Promise<void> {
+    const { unmatched } = other
+    const stamp = unmatched || arrived.label?.stamp || other.label?.stamp ? { replaces: unmatched ? [unmatched] : [] } : undefined
+    arrived.pairs.set(other, stamp)
+    other.pairs.set(arrived, stamp)
+    other.unmatched = undefined
+    await emit(arrived, other, Math.max(arrived.time, other.time), stamp && { stamp, revision: !!arrived.label?.revision })
+    withdraw(unmatched)
   }
 
   async function take(record: Item, argument: number): Promise<void> {
-    const item: Kept = { ...record, pairs: new Map() }
-    const lastPartner = item.time + (argument ? -lower : upper)
-    const until = Math.max(item.time, lastPartner)
-    if (isLateRevision(item) || (host.strict ? item.time < host.now("data") : until <= host.now("data"))) return // late
-    const [mine, others] = argument ? [rights, lefts] : [lefts, rights]
-    mine.add(item)
-    const giveUp = async () => {
-      await emitAlone(item)
-      mine.delete(item)
+    const side = argument ? right : left
+    const item: Kept = { ...record, side, pairs: new Map() }
+    if (isLateRevision(item) || (host.strict ? item.time < host.now("data") : endOf(item) <= host.now("data"))) return // late
+    values.add(item)
+    const expire = async () => {
+      await emitUnmatched(item)
+      values.delete(item)
     }
-    host.at(untilFinal ? until : lastPartner, "data", giveUp, host.strict)
-    if (!argument) awaitPartner(item, !!item.label?.stamp)
-    for (const other of [...others].filter((one) => !isWithdrawn(one)).sort((a, b) => a.time - b.time)) {
-      const [left, right] = argument ? [other, item] : [item, other]
-      const near = right.time >= left.time + lower && right.time <= left.time + upper
-      if (near) await emitPair(left, right, !!item.label?.revision)
-    }
+    host.at(expiryOf(item), "data", expire, host.strict)
+    if (side.outer) awaitPartner(item, !!item.label?.stamp)
+    const isNear = ({ time }: Kept) => time >= item.time + side.lower && time <= item.time + side.upper
+    const partners = [...values].filter((one) => one.side !== side && canMatch(one) && isNear(one) && !isWithdrawn(one))
+    for (const other of partners.sort((a, b) => a.time - b.time)) await emitPair(item, other)
   }
 
   async function settle(): Promise<void> {
-    for (const left of lefts) {
-      const lost = [...left.pairs].filter(([right]) => isWithdrawn(left) || isWithdrawn(right))
-      for (const [right, stamp] of lost) {
+    for (const item of values) {
+      const lost = [...item.pairs].filter(([other]) => isWithdrawn(item) || isWithdrawn(other))
+      for (const [other, stamp] of lost) {
         withdraw(stamp)
-        left.pairs.delete(right)
+        item.pairs.delete(other)
       }
-      if (isWithdrawn(left)) {
-        withdraw(left.alone)
-        lefts.delete(left)
-      } else if (lost.length) awaitPartner(left, true)
+      if (isWithdrawn(item)) {
+        withdraw(item.unmatched)
+        values.delete(item)
+      } else if (lost.length) awaitPartner(item, true)
     }
   }
   return { take, settle }

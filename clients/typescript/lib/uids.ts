@@ -21,7 +21,7 @@ function windows({ sizeMs, slideMs, gapMs, months, count }: DeepPartial<WindowAs
 function traits(step: Declared): unknown[] {
   const { window, join, builtIn, kafkaSource, kafkaSink, connectorSource, connectorSink } = step
   if (window) return [...windows(window.assigner), window.aggregateKind ?? Aggregate[window.aggregate ?? 0]]
-  if (join) return [join.leftOuter && "left", JoinKind[join.kind ?? 0], ...windows(join.assigner)]
+  if (join) return [join.rightOuter ? "full" : join.leftOuter && "left", JoinKind[join.kind ?? 0], ...windows(join.assigner)]
   if (builtIn) return windows(builtIn.assigner)
   if (step.function) return [[...(step.function.states ?? []), ...(step.function.operatorStates ?? [])][0]?.name]
   const place = (kafkaSource ?? kafkaSink)?.topics?.[0] ?? connectorSource?.paths?.[0] ?? connectorSink?.target

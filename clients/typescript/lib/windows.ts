@@ -91,6 +91,10 @@ export function joinKind(how: JoinOptions<never>): DeepPartial<Join> {
   if ("window" in how) {
     return { kind: JoinKind.WINDOW, assigner: assigner(how.window), allowedLatenessMs: duration(how.allowedLateness) }
   }
-  if ("between" in how) return { kind: JoinKind.INTERVAL, lowerMs: instant(how.between[0]), upperMs: instant(how.between[1]) }
+  if ("between" in how) {
+    const [lower, upper] = how.between
+    if (lower > upper) throw new RangeError(`the lower bound of an interval is above the upper one: ${lower} ms > ${upper} ms`)
+    return { kind: JoinKind.INTERVAL, lowerMs: instant(lower), upperMs: instant(upper) }
+  }
   return { kind: how.table === "as-of" ? JoinKind.TABLE_AS_OF : JoinKind.TABLE }
 }

@@ -619,6 +619,36 @@ export const cases: Record<string, Case> = {
     stream: () => paired(orders().leftJoin(payments(), { between: [0, 1000] })),
     want: ["a 1 10", "a 1 20", "b 2 undefined", "a 3 undefined"],
   },
+  "null keys match nothing, and outer joins keep them": {
+    stream() {
+      const keyed = (uid: string, n: number, missing: null | undefined) => {
+        const values = events(
+          [
+            ["a", 1000, n],
+            ["?", 1000, n + 1],
+            [uid, 1000, n + 2],
+          ],
+          uid,
+        )
+        const user = (event: Event) => (event.user === "?" ? missing : event.user)
+        return [values.keyBy(user), values.keyBy((event) => [1, user(event)], { type: hf.structured<unknown[]>() })] as const
+      }
+      const [[lefts, leftPairs], [rights, rightPairs]] = [keyed("l", 1, null), keyed("r", 4, undefined)]
+      const shown = ({ key, left, right }: { key: unknown; left?: Event; right?: Event }) => `${key} ${left?.n}-${right?.n}`
+      return lefts
+        .fullJoin(rights, { window: { size: 5000 } })
+        .map(shown)
+        .union(leftPairs.fullJoin(rightPairs, { between: [0, 0] }).map(shown))
+        .union(lefts.leftJoin(rights, { table: "newest" }).map(shown))
+        .union(leftPairs.join(leftPairs, { between: [0, 0] }).map(shown))
+    },
+    want: [
+      ...["a 1-4", "null 2-undefined", "l 3-undefined", "null undefined-5", "r undefined-6"],
+      ...["1,a 1-4", "null 2-undefined", "1,l 3-undefined", "null undefined-5", "1,r undefined-6"],
+      ...["a 1-4", "null 2-undefined", "l 3-undefined"],
+      ...["1,a 1-1", "1,l 3-3"],
+    ],
+  },
   "a window join": { stream: () => paired(orders().join(payments(), { window: { size: 2001 } })), want: ["a 1 10", "a 1 20"] },
   "a join with a table as of each time": {
     stream() {

@@ -66,6 +66,21 @@ test("a late partner withdraws the result without one", async () => {
   assert.deepEqual(final(), ["a a paid", "b undefined"])
 })
 
+for (const how of [{ between: [0, 1000] as [number, number] }, { window: { size: 1000 } }]) {
+  test(`a full join withdraws on both sides: ${Object.keys(how)}`, async () => {
+    const joined = words().fullJoin(words("rates"), how)
+    const { run, send, final } = await start(joined.map(({ left, right }) => `${left} ${right}`))
+    await send("a1", 100)
+    await send("b2", 600, "rates")
+    await send("c2", 700, "rates")
+    await run.advance({ idleUntil: 5000 })
+    await send("a2", 500, "rates")
+    await send("b1", 100)
+    await run.end()
+    assert.deepEqual(final().sort(), ["a1 a2", "b1 b2", "undefined c2"])
+  })
+}
+
 test("an as-of join is revised by a row that comes later", async () => {
   const joined = words().join(words("rates"), { table: "as-of" })
   const { run, send, final } = await start(joined.map(({ left, right }) => `${left} ${right}`))

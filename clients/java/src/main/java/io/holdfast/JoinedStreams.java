@@ -3,6 +3,7 @@ package io.holdfast;
 import io.holdfast.connectors.Change;
 import io.holdfast.functions.*;
 import io.holdfast.runtime.ChangeRows;
+import io.holdfast.runtime.JoinKeys;
 import io.holdfast.runtime.Node;
 import io.holdfast.runtime.Rows;
 import io.holdfast.simple.v1.Join;
@@ -12,7 +13,10 @@ import io.holdfast.types.Types;
 import java.time.Duration;
 import java.util.List;
 
-/** A builder for a window join, an interval join or a table join. {@code apply} or {@code process} completes the join. */
+/**
+ * A builder for a window join, an interval join or a table join. {@code apply} or {@code process} completes the join. As in SQL,
+ * a key that is null or has a null part matches nothing.
+ */
 public final class JoinedStreams<A, B> {
     private final Join.Builder join = Join.newBuilder();
     private DataStream<A> left;
@@ -20,6 +24,8 @@ public final class JoinedStreams<A, B> {
     /** If the right stream consists of database changes, this field holds that stream. Otherwise it is null. */
     private DataStream<Change<B>> changes;
     private FilterFunction<B> deletes;
+    private boolean lowerExclusive;
+    private boolean upperExclusive;
 
     JoinedStreams(DataStream<A> left, DataStream<B> right, JoinKind kind) {
         this.left = left;
@@ -67,25 +73,41 @@ public final class JoinedStreams<A, B> {
      * bounds are inclusive.
      */
     public JoinedStreams<A, B> between(Duration lower, Duration upper) {
+        if (lower.getNano() % 1_000_000 != 0 || upper.getNano() % 1_000_000 != 0) {
+            throw new IllegalArgumentException("the bounds of an interval must be whole milliseconds, got " + lower + " and " + upper);
+        }
         join.setLowerMs(lower.toMillis()).setUpperMs(upper.toMillis());
         return this;
     }
 
     /** Makes the lower bound of {@code between} exclusive. */
     public JoinedStreams<A, B> lowerBoundExclusive() {
-        join.setLowerMs(join.getLowerMs() + 1);
+        lowerExclusive = true;
         return this;
     }
 
     /** Makes the upper bound of {@code between} exclusive. */
     public JoinedStreams<A, B> upperBoundExclusive() {
-        join.setUpperMs(join.getUpperMs() - 1);
+        upperExclusive = true;
         return this;
     }
 
     /** Makes this a left outer join: a left value that can no longer get a partner is joined with null. */
     public JoinedStreams<A, B> leftOuter() {
         join.setLeftOuter(true);
+        return this;
+    }
+
+    /**
+     * Makes this a full outer join: a value of either stream that can no longer get a partner is joined with null. A table join
+     * cannot be a full outer join.
+     */
+    public JoinedStreams<A, B> fullOuter() {
+        if (hasTable()) {
+            throw new IllegalArgumentException("a table join cannot be a full outer join, because a row can get a partner at any "
+                    + "later time: use leftOuter(), a window join or an interval join");
+        }
+        join.setLeftOuter(true).setRightOuter(true);
         return this;
     }
 
@@ -110,20 +132,38 @@ public final class JoinedStreams<A, B> {
             throw new IllegalStateException("a join needs keys: call where and equalTo");
         }
         keyed.checkKeysOf(changes != null ? changes : right);
-        Node step = left.env.graph.add(new Node(List.of(left.argument(), rightArgument())));
-        step.step.setJoin(join.setLeftType(left.type.name()).setRightType(changes != null ? "json" : right.type.name()).build());
+        Join declared = toProto();
+        JoinKeys keys = new JoinKeys();
+        Node.Argument lefts = new Node.Argument(left.edges, left.type, null, new JoinKeys.Side(keys, join.getLeftOuter(), false));
+        Node.Argument rights = rightArgument(new JoinKeys.Side(keys, join.getRightOuter(), hasTable()));
+        Node step = left.env.graph.add(new Node(List.of(lefts, rights)));
+        step.step.setJoin(declared);
         return left.env.behind(step, left.type, function, logic);
     }
 
+    private boolean hasTable() {
+        return join.getKind() == JoinKind.JOIN_KIND_TABLE || join.getKind() == JoinKind.JOIN_KIND_TABLE_AS_OF;
+    }
+
+    private Join toProto() {
+        long lower = join.getLowerMs() + (lowerExclusive ? 1 : 0);
+        long upper = join.getUpperMs() - (upperExclusive ? 1 : 0);
+        if (lower > upper) {
+            throw new IllegalArgumentException("the lower bound of an interval is above the upper one: " + lower + " > " + upper + " ms");
+        }
+        return join.clone().setLowerMs(lower).setUpperMs(upper)
+                .setLeftType(left.type.name()).setRightType(changes != null ? "json" : right.type.name()).build();
+    }
+
     /** Returns the right input, in which null stands for a delete. */
-    private Node.Argument rightArgument() {
+    private Node.Argument rightArgument(JoinKeys.Side side) {
         FilterFunction<B> deleted = deletes; // the functions below are copied, and must not capture this builder
         if (changes == null) {
             MapFunction<B, B> row = value -> deleted.filter(value) ? null : value;
-            return new Node.Argument(right.edges, right.type, deleted == null ? null : row);
+            return new Node.Argument(right.edges, right.type, deleted == null ? null : row, side);
         }
         MapFunction<Change<B>, byte[]> row =
                 change -> deleted != null && change.after() != null && deleted.filter(change.after()) ? null : ChangeRows.after(change);
-        return new Node.Argument(changes.edges, Types.BYTES, row);
+        return new Node.Argument(changes.edges, Types.BYTES, row, side);
     }
 }

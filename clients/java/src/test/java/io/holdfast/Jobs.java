@@ -303,7 +303,7 @@ abstract class Jobs {
         JoinFunction<Event, Event, String> pair = (l, r) -> l.number + "-" + (r == null ? null : r.number);
         List<?> windowed = test.output(left.join(right).where(Event::key).equalTo(Event::key).window(TumblingEventTimeWindows.of(TEN))
                 .apply(pair));
-        List<?> outer = test.output(left.intervalJoin(right).between(Duration.ZERO, TEN).lowerBoundExclusive().leftOuter().apply(pair));
+        List<?> outer = test.output(left.intervalJoin(right).lowerBoundExclusive().between(Duration.ZERO, TEN).leftOuter().apply(pair));
         List<?> timed = test.output(left.intervalJoin(right).between(Duration.ofMillis(-1), Duration.ZERO)
                 .process(new ProcessJoinFunction<Event, Event, String>() {
                     @Override
@@ -317,6 +317,32 @@ abstract class Jobs {
         has(outer, "1-20", "1-0", "2-null", "3-null");
         has(timed, "1-10@5", "2-0@15");
         has(asOf, "1-10", "2-null", "3-null");
+    }
+
+    @Test
+    void nullKeysMatchNothingAndOuterJoinsKeepThem() throws Exception {
+        DataStream<Event> lefts = events("a 5 1", "a 5 1", "? 5 2", "b 15 3");
+        DataStream<Event> rights = events("a 5 10", "? 5 20", "c 25 30");
+        List<List<?>> inner = new ArrayList<>();
+        List<List<?>> left = new ArrayList<>();
+        List<List<?>> full = new ArrayList<>();
+        KeySelector<Event, Boolean> plain = e -> e.key.equals("?") ? null : e.key.equals("a");
+        KeySelector<Event, Tuple2<Integer, String>> composite = e -> Tuple2.of(1, e.key.equals("?") ? null : e.key);
+        JoinFunction<Event, Event, String> pair = (l, r) -> (l == null ? null : l.number) + "-" + (r == null ? null : r.number);
+        for (JoinedStreams<Event, Event> join : List.of(
+                lefts.join(rights).where(plain).equalTo(plain).window(TumblingEventTimeWindows.of(TEN)),
+                lefts.keyBy(composite).intervalJoin(rights.keyBy(composite)).between(Duration.ZERO, TEN))) {
+            inner.add(test.output(join.apply(pair)));
+            left.add(test.output(join.leftOuter().apply(pair)));
+            full.add(test.output(join.fullOuter().apply(pair)));
+        }
+        JoinedStreams<Event, Event> asOf = lefts.keyBy(composite).joinTableAsOf(rights.keyBy(composite));
+        assertThrows(IllegalArgumentException.class, asOf::fullOuter);
+        left.add(test.output(asOf.leftOuter().apply(pair)));
+        run();
+        inner.forEach(pairs -> has(pairs, "1-10", "1-10"));
+        left.forEach(pairs -> has(pairs, "1-10", "1-10", "2-null", "3-null"));
+        full.forEach(pairs -> has(pairs, "1-10", "1-10", "2-null", "3-null", "null-20", "null-30"));
     }
 
     @Test

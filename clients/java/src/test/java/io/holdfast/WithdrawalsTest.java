@@ -91,6 +91,20 @@ class WithdrawalsTest {
     }
 
     @Test
+    void aFullJoinWithdrawsOnBothSides() throws Exception {
+        List<String> once = test.output(byLetter(words.stream()).intervalJoin(byLetter(others.stream())).between(Duration.ZERO, SECOND)
+                .fullOuter().apply((order, payment) -> order + " " + payment).finalResults());
+        words.send("a1", 100);
+        others.send("b2", 600);
+        others.send("c2", 700);
+        test.idleUntil(5000);
+        others.send("a2", 500);
+        words.send("b1", 100);
+        test.watermark(5000);
+        assertEquals(List.of("a1 a2", "b1 b2", "null c2"), once);
+    }
+
+    @Test
     void anAsOfJoinIsRevisedByARowThatComesLater() throws Exception {
         DataStream<String> joined = byLetter(words.stream()).joinTableAsOf(byLetter(others.stream()))
                 .apply((order, rate) -> order + " " + rate);

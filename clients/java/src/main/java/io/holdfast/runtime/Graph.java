@@ -93,7 +93,12 @@ public final class Graph {
             }
         }
         Timing.align(heads);
-        return heads.stream().map(head -> head.step.build()).toList();
+        return heads.stream().map(Graph::stepOf).toList();
+    }
+
+    private static Step stepOf(Node head) {
+        boolean prints = head.function instanceof Printer && head.step.getName().isEmpty();
+        return prints ? head.step.clone().setName("Sink: Print").build() : head.step.build(); // the nodes know this name (T10)
     }
 
     Node head(int step) {

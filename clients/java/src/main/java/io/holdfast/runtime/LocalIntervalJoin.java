@@ -2,20 +2,23 @@ package io.holdfast.runtime;
 
 import io.holdfast.simple.v1.Join;
 import java.util.*;
+import java.util.stream.Stream;
 
 /** An interval join of a {@link LocalRunner}. */
 final class LocalIntervalJoin implements LocalRunner.LocalStep {
     /** A record that is kept until data time reaches its expiry time. */
     private static final class Kept {
+        final Side side;
         final LocalRunner.Row row;
         final long until;
-        /** For a left record, maps each right record that it was joined with to the stamp of that pair. A stamp may be null. */
+        /** Maps each record that this one was joined with to the stamp of that pair. A stamp may be null. */
         final Map<Kept, LocalLabel.Stamp> pairs = new HashMap<>();
-        /** For a left record, the watermark at which it is emitted without a partner, and the stamp of that result. */
+        /** The watermark at which the record is emitted without a partner, and the stamp of that result. */
         long due;
-        LocalLabel.Stamp alone;
+        LocalLabel.Stamp unmatched;
 
-        Kept(LocalRunner.Row row, long until) {
+        Kept(Side side, LocalRunner.Row row, long until) {
+            this.side = side;
             this.row = row;
             this.until = until;
         }
@@ -25,21 +28,26 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
         }
     }
 
+    /** One input. A partner's time minus a record's time is between {@code lower} and {@code upper}. */
+    private record Side(boolean left, long lower, long upper, boolean outer) {}
+
     private final LocalRunner runner;
     private final int index;
-    private final Join join;
-    private final List<Kept> lefts = new ArrayList<>();
-    private final List<Kept> rights = new ArrayList<>();
+    private final List<Side> sides;
+    private final List<Kept> records = new ArrayList<>();
 
     LocalIntervalJoin(LocalRunner runner, int index) {
         this.runner = runner;
         this.index = index;
-        join = runner.steps.get(index).getJoin();
+        Join join = runner.steps.get(index).getJoin();
+        sides = List.of(new Side(true, join.getLowerMs(), join.getUpperMs(), join.getLeftOuter()),
+                new Side(false, -join.getUpperMs(), -join.getLowerMs(), join.getRightOuter()));
     }
 
     @Override
     public void take(int argument, LocalRunner.Row row) throws Exception {
-        long lastPartner = row.time() + (argument == 0 ? join.getUpperMs() : -join.getLowerMs());
+        Side side = sides.get(argument);
+        long lastPartner = row.time() + side.upper;
         long until = Math.max(row.time(), lastPartner);
         long dataTime = runner.dataTimes[index];
         if (row.label().isLate() || (runner.strict ? row.time() < dataTime : until <= dataTime)) {
@@ -47,50 +55,56 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
         }
         boolean provisional = row.label().stamp() != null;
         boolean untilFinal = runner.strict || runner.lags.takesProvisional[index];
-        Kept mine = new Kept(row, untilFinal ? until : lastPartner);
+        Kept mine = new Kept(side, row, untilFinal ? until : lastPartner);
         mine.due = mine.until;
         if (mine.due <= runner.watermarks[index] && !runner.strict && !provisional) {
             // The record's partner is probably in the same backlog. So delay the unmatched result as if the record's time were
             // the current watermark.
-            mine.due = runner.watermarks[index] + Math.max(join.getUpperMs(), 1);
+            mine.due = runner.watermarks[index] + Math.max(side.upper, 1);
         }
-        (argument == 0 ? lefts : rights).add(mine);
-        for (Kept other : (argument == 0 ? rights : lefts).stream().sorted(Comparator.comparingLong(kept -> kept.row.time())).toList()) {
-            Kept left = argument == 0 ? mine : other;
-            Kept right = argument == 0 ? other : mine;
-            long distance = right.row.time() - left.row.time();
-            boolean near = distance >= join.getLowerMs() && distance <= join.getUpperMs();
-            if (near && other.row.key().equals(row.key()) && !other.isWithdrawn()) {
-                emitPair(left, right, row.label().revision());
-            }
+        records.add(mine);
+        Stream<Kept> partners = records.stream().filter(other -> matches(mine, other));
+        for (Kept other : partners.sorted(Comparator.comparingLong(kept -> kept.row.time())).toList()) {
+            emitPair(mine, other);
         }
     }
 
-    private void emitPair(Kept left, Kept right, boolean revision) throws Exception {
+    private static boolean matches(Kept mine, Kept other) {
+        long distance = other.row.time() - mine.row.time();
+        return other.side != mine.side && distance >= mine.side.lower && distance <= mine.side.upper && !other.isWithdrawn()
+                && other.row.key().equals(mine.row.key()) && JoinKeys.canMatch(mine.row.key());
+    }
+
+    private void emitPair(Kept arrived, Kept other) throws Exception {
         LocalLabel.Stamp stamp = null;
-        if (left.alone != null || left.row.label().stamp() != null || right.row.label().stamp() != null) {
-            stamp = new LocalLabel.Stamp(left.alone == null ? List.of() : List.of(left.alone));
+        if (other.unmatched != null || arrived.row.label().stamp() != null || other.row.label().stamp() != null) {
+            stamp = new LocalLabel.Stamp(other.unmatched == null ? List.of() : List.of(other.unmatched));
         }
-        left.pairs.put(right, stamp);
-        left.alone = null;
-        runner.pair(index, left.row, right.row, Math.max(left.row.time(), right.row.time()), new LocalLabel(stamp, revision));
+        arrived.pairs.put(other, stamp);
+        other.pairs.put(arrived, stamp);
+        other.unmatched = null;
+        emit(arrived, other.row, Math.max(arrived.row.time(), other.row.time()), new LocalLabel(stamp, arrived.row.label().revision()));
         if (stamp != null) {
             stamp.takeOver();
         }
     }
 
+    private void emit(Kept kept, LocalRunner.Row partner, long time, LocalLabel label) throws Exception {
+        runner.pair(index, kept.side.left ? kept.row : partner, kept.side.left ? partner : kept.row, time, label);
+    }
+
     @Override
     public void settle() {
-        for (Kept left : lefts) {
-            for (Kept right : left.pairs.keySet().stream().filter(right -> left.isWithdrawn() || right.isWithdrawn()).toList()) {
-                left.pairs.remove(right).withdrawn = true;
-                left.due = Math.min(left.due, left.until);
+        for (Kept kept : records) {
+            for (Kept other : kept.pairs.keySet().stream().filter(other -> kept.isWithdrawn() || other.isWithdrawn()).toList()) {
+                kept.pairs.remove(other).withdrawn = true;
+                kept.due = Math.min(kept.due, kept.until);
             }
-            if (left.isWithdrawn() && left.alone != null) {
-                left.alone.withdrawn = true;
+            if (kept.isWithdrawn() && kept.unmatched != null) {
+                kept.unmatched.withdrawn = true;
             }
         }
-        lefts.removeIf(Kept::isWithdrawn);
+        records.removeIf(Kept::isWithdrawn);
     }
 
     @Override
@@ -98,16 +112,15 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
         long watermark = runner.watermarks[index];
         long dataTime = runner.dataTimes[index];
         boolean waits = runner.strict && !runner.risen; // a time that has just been reached waits for the next watermark
-        for (Kept left : lefts.stream().sorted(Comparator.comparingLong(kept -> kept.until)).toList()) {
-            boolean due = waits ? left.due < watermark : left.due <= watermark || left.until <= dataTime;
-            if (due && join.getLeftOuter() && left.pairs.isEmpty() && left.alone == null) {
-                left.alone = new LocalLabel.Stamp(List.of());
-                runner.pair(index, left.row, null, left.row.time() + Math.max(join.getUpperMs(), 0), new LocalLabel(left.alone, false));
+        for (Kept kept : records.stream().sorted(Comparator.comparingLong(one -> one.until)).toList()) {
+            boolean due = waits ? kept.due < watermark : kept.due <= watermark || kept.until <= dataTime;
+            if (due && kept.side.outer && kept.pairs.isEmpty() && kept.unmatched == null) {
+                kept.unmatched = new LocalLabel.Stamp(List.of());
+                emit(kept, null, kept.row.time() + Math.max(kept.side.upper, 0), new LocalLabel(kept.unmatched, false));
             }
         }
         if (!waits) {
-            lefts.removeIf(kept -> kept.until <= dataTime);
-            rights.removeIf(kept -> kept.until <= dataTime);
+            records.removeIf(kept -> kept.until <= dataTime);
         }
     }
 }

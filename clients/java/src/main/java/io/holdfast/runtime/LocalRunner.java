@@ -217,7 +217,8 @@ public final class LocalRunner {
     }
 
     void pair(int join, Row left, Row right, long time, LocalLabel label) throws Exception {
-        begin(join, new Row(left.key(), left.value(), time, null, right == null ? null : right.value(), null, label));
+        ByteString key = (left == null ? right : left).key();
+        begin(join, new Row(key, left == null ? null : left.value(), time, null, right == null ? null : right.value(), null, label));
     }
 
     /** Emits a record, a window's result or a pair, each of which can fail separately. */

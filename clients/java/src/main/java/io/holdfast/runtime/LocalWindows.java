@@ -210,12 +210,24 @@ final class LocalWindows implements LocalRunner.LocalStep {
     }
 
     private void join(Pane pane, LocalLabel label) throws Exception {
-        for (LocalRunner.Row left : ordered(pane.rows.get(0))) {
-            if (pane.rows.get(1).isEmpty() && step.getJoin().getLeftOuter()) {
+        List<LocalRunner.Row> lefts = ordered(pane.rows.get(0));
+        List<LocalRunner.Row> rights = ordered(pane.rows.get(1));
+        if (!lefts.isEmpty() && !rights.isEmpty() && JoinKeys.canMatch(pane.key)) {
+            for (LocalRunner.Row left : lefts) {
+                for (LocalRunner.Row right : rights) {
+                    runner.pair(index, left, right, pane.end - 1, label);
+                }
+            }
+            return;
+        }
+        if (step.getJoin().getLeftOuter()) {
+            for (LocalRunner.Row left : lefts) {
                 runner.pair(index, left, null, pane.end - 1, label);
             }
-            for (LocalRunner.Row right : ordered(pane.rows.get(1))) {
-                runner.pair(index, left, right, pane.end - 1, label);
+        }
+        if (step.getJoin().getRightOuter()) {
+            for (LocalRunner.Row right : rights) {
+                runner.pair(index, null, right, pane.end - 1, label);
             }
         }
     }

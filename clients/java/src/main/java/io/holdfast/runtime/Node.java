@@ -41,8 +41,15 @@ public final class Node {
         }
     }
 
-    /** An input stream of a node. If {@code project} is set, the result of {@code project} is sent instead of each value. */
-    public record Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project) {
+    /**
+     * An input stream of a node. If {@code project} is set, the result of {@code project} is sent instead of each value.
+     * {@code side} is null unless the node is a join.
+     */
+    public record Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project, JoinKeys.Side side) {
+        public Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project) {
+            this(edges, type, project, null);
+        }
+
         public Argument {
             type = type == null ? null : type.asExact();
         }

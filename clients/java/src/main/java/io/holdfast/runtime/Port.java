@@ -12,6 +12,8 @@ import java.util.*;
 /** An output of a step. The port encodes the values that a function emits, for the next step. */
 final class Port {
     static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
+    /** The size of a value that is not sent, because a join has no use for it. */
+    private static final int LEFT_OUT = -1;
 
     private final Task task;
     private final int output;
@@ -20,6 +22,8 @@ final class Port {
     private final KeySelector<Object, Object> selector;
     private final Partitioner<Object> partitioner;
     private final MapFunction<Object, Object> project;
+    /** Null unless the port feeds a join. */
+    private final JoinKeys.Side side;
     private final Records.Builder records = Records.newBuilder();
     private final Output.Builder causes = Output.newBuilder();
     private final ColumnWriter values = new ColumnWriter();
@@ -42,6 +46,7 @@ final class Port {
      */
     private int unchanged;
     private boolean ownTimestamps;
+    private boolean numbersCompared;
 
     @SuppressWarnings("unchecked")
     Port(Task task, Node.Link link) throws Exception {
@@ -52,6 +57,7 @@ final class Port {
         selector = Copies.of(link.routing().selector());
         partitioner = Copies.of(link.routing().custom());
         project = Copies.of(link.argument().project());
+        side = link.argument().side();
         copier = type != null && project == null && task.open.getLocalOutputsList().contains(output) ? type.copier() : null;
         takesOriginals = link.onlyDecoded() && project == null;
     }
@@ -63,6 +69,9 @@ final class Port {
     void add(Object value) throws Exception {
         int size = type == null /* for a sink of the nodes */ ? addForSink((ProducerRecord<?, ?>) value)
                 : task.next != null ? passOn(value) : addValue(value);
+        if (size == LEFT_OUT) {
+            return;
+        }
         if (task.batch.index != count || causes.getCausesCount() > 0) { // otherwise there is one row for each record so far
             while (causes.getCausesCount() < count) {
                 causes.addCauses(causes.getCausesCount());
@@ -97,11 +106,13 @@ final class Port {
         if (bytes == null && !kept && !ofSource) {
             bytes = type.encode(project == null ? value : project.map(value));
         }
-        Object key = selector == null ? null : Objects.requireNonNull(selector.getKey(value),
-                "a key is null. Let the key selector return a stand-in, such as \"\", or filter such records out");
-        byte[] keyBytes = keyType == null ? null : keyType.encode(key);
-        if (keyType != null) {
-            watch.see(key, keyBytes);
+        Object key = selector == null ? null : selector.getKey(value);
+        byte[] keyBytes = side == null ? encodeKey(key) : encodeJoinKey(key);
+        if (keyBytes == JoinKeys.NULL && !side.outer()) {
+            return LEFT_OUT;
+        }
+        if (side != null && !side.table()) {
+            Objects.requireNonNull(value, "a value of a join is null, which stands for a missing partner. Filter such values out");
         }
         long size = (kept ? task.batch.values.length(task.batch.index) : Task.size(bytes)) + Task.size(keyBytes);
         Task.checkSize(size + (ofSource ? original.size() : 0), Task.ROW_BYTES);
@@ -128,6 +139,31 @@ final class Port {
             keys.add(keyBytes);
         }
         return (int) size; // a value that stays in the program counts too, because it may have to be sent later
+    }
+
+    private byte[] encodeKey(Object key) throws Exception {
+        if (selector != null) {
+            Objects.requireNonNull(key, "a key is null. Let the key selector return a stand-in, such as \"\", "
+                    + "or filter such records out; only joins take null");
+        }
+        if (keyType == null) {
+            return null;
+        }
+        byte[] bytes = keyType.encode(key);
+        watch.see(key, bytes);
+        return bytes;
+    }
+
+    /** Returns the bytes of a key for a join. With Flink's semantics, null parts are equal to each other. */
+    private byte[] encodeJoinKey(Object key) throws Exception {
+        if (key == null || JoinKeys.hasNull(key) && !task.stages.get(0).modes().flink()) {
+            return JoinKeys.NULL;
+        }
+        if (!numbersCompared) {
+            numbersCompared = true;
+            side.keys().compareNumbers(key, keyType.name().equals("bytes"));
+        }
+        return encodeKey(key);
     }
 
     private int addForSink(ProducerRecord<?, ?> record) throws IOException {

@@ -40,7 +40,10 @@ public final class Session {
 
     /** Completes the plan from the graph and the environment, and runs it. */
     public End run(Plan.Builder plan) throws Exception {
-        plan.addAllSteps(graph.compile()).setClient("holdfast-java " + Program.VERSION).setRelease(Program.release());
+        for (Step step : graph.compile()) { // a node that would ignore right_outer refuses the kind outer_join
+            plan.addSteps(step.getJoin().getRightOuter() ? step.toBuilder().setOuterJoin(step.getJoin()).build() : step);
+        }
+        plan.setClient("holdfast-java " + Program.VERSION).setRelease(Program.release());
         plan.setHost(Program.host()).setPid((int) ProcessHandle.current().pid()).setReports(true);
         environment.forEach((name, value) -> {
             if (name.startsWith("HOLDFAST_") && !name.equals("HOLDFAST_TOKEN") && !name.startsWith("HOLDFAST_SECRET_")) {
