@@ -39,7 +39,9 @@ func addBuiltIn[K, T, OUT any](s *chain.KeyedStream[K, T], uid string, call *bui
 			}
 		})
 	records.Node.Ends = true
-	results, err := builtin.Add(rounds.KeyBy(records.Returns(rounds.Rows{}), s.By.KeyType, s.By.Partitioning), uid, call.spec)
+	keyed := rounds.KeyBy(records.Returns(rounds.Rows{}), s.By.KeyType, s.By.Partitioning)
+	keyed.By.OnlyForJoins = s.By.OnlyForJoins
+	results, err := builtin.Add(keyed, uid, call.spec)
 	if err != nil {
 		g.Problem(fmt.Errorf("operator %q: %w", uid, err))
 		return &DataStream[OUT]{chain.StreamOf[OUT](g, records.Node)}

@@ -3,10 +3,11 @@ package holdfast
 import (
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/window"
 )
 
-// JoinFunction combines two values that a join has matched. Create one with [InnerJoin] or [LeftJoin].
+// JoinFunction combines two values that a join has matched. Create one with [InnerJoin], [LeftJoin] or [FullJoin].
 type JoinFunction[L, R, OUT any] struct{ pair window.Pairing[L, R, OUT] }
 
 // InnerJoin returns a JoinFunction that calls the function `join` for each matching pair.
@@ -31,6 +32,24 @@ func LeftJoin[L, R, OUT any](join func(left L, right *R) (OUT, error)) JoinFunct
 		}
 	}
 	return f
+}
+
+// FullJoin is like [LeftJoin], but also calls `join` with a nil left value for each right value without a match. It is for window
+// joins and interval joins.
+func FullJoin[L, R, OUT any](join func(left *L, right *R) (OUT, error)) JoinFunction[L, R, OUT] {
+	if join == nil {
+		return JoinFunction[L, R, OUT]{}
+	}
+	f := LeftJoin(func(left L, right *R) (OUT, error) { return join(&left, right) })
+	f.pair.JoinRight = func(_ *chain.Operator, right R) (OUT, error) { return join(nil, &right) }
+	return f
+}
+
+// KeyByNullable is like [KeyBy] for an input of a join whose key may be missing. Like NULL in SQL, a nil key matches nothing, and an
+// outer join emits its value without a partner. For a key of several fields, return nil if any of them is missing. Other operators
+// refuse the stream.
+func KeyByNullable[K Key, T any](s *DataStream[T], selector func(T) *K) *KeyedStream[K, T] {
+	return &KeyedStream[K, T]{chain.KeyByNullable(s.stream, selector)}
 }
 
 // WindowJoin matches every left value with every right value that has the same key and is in the same window. The cluster stores

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
@@ -254,10 +255,22 @@ func (a *answerReader) checkKeys(keys cells, u *use) {
 		switch {
 		case keys.absent() || slices.Contains(keys.lengths, -1):
 			a.fail("a record has no key, but its output goes to a keyed input")
-		case size != 0 && slices.ContainsFunc(keys.lengths, func(n int32) bool { return n != size }):
+		case size != 0 && !haveSize(keys, size):
 			a.fail("a key of type %s must have %d bytes", typ, size)
 		}
 	}
+}
+
+// haveSize reports whether all keys but the null key of joins have the given size.
+func haveSize(keys cells, size int32) bool {
+	rest := keys.data
+	for _, n := range keys.lengths {
+		if n != size && (n < 0 || string(rest[:n]) != chain.NullKey) {
+			return false
+		}
+		rest = rest[n:]
+	}
+	return true
 }
 
 // `more` returns a function that reads the rarely used columns, one record per call. It returns nil if the output has none of those

@@ -12,8 +12,6 @@ import (
 )
 
 const (
-	// unmatchedState lists the left values of an outer interval join that have had no partner.
-	unmatchedState = "unmatched"
 	// simpleRows appears in the list of wrapped states if the rows of a versioned table are base64-encoded.
 	simpleRows = "rows of the simple mode"
 	// tableRead is the text that describes what a join with a table's newest row is waiting for.
@@ -23,7 +21,7 @@ const (
 // holdsValues reports whether a state of a window or a join stores individual values.
 func holdsValues(d *holdfastv1.StateDescriptor) bool {
 	return d.GetKind() == holdfastv1.StateKind_STATE_KIND_MAP && !d.GetOnlyIfRestored() &&
-		slices.Contains([]string{window.ElementsState, window.LeftState, window.RightState, unmatchedState}, d.GetName())
+		slices.Contains([]string{window.ElementsState, window.LeftState, window.RightState, window.UnmatchedLeftState, window.UnmatchedRightState}, d.GetName())
 }
 
 // keptValues decodes the values that a join or a window keeps for a key.
@@ -60,7 +58,7 @@ func (d *Decoder) keptValue(e statevalue.Entry) (Map, error) {
 		return Map{{"valid_from", at}, {"row", v}}, err
 	case defined.Windows.GetCount() > 0:
 		return Map{{"number", int64(at) + 1}, {"value", v}}, nil
-	case name == unmatchedState:
+	case name == window.UnmatchedLeftState, name == window.UnmatchedRightState:
 		return Map{{"time", at}, {"waits_for", d.awaited(at)}}, nil
 	default:
 		return Map{{"time", at}, {"value", v}, {"waits_for", d.awaited(at)}}, nil
@@ -76,7 +74,7 @@ func (d *Decoder) awaited(at Time) Remark {
 		return Remark("the watermark to reach " + at.String())
 	case holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
 		lower, upper := Time(defined.LowerMs), Time(defined.UpperMs)
-		if d.Value.Name == window.RightState {
+		if d.Value.Name == window.RightState || d.Value.Name == window.UnmatchedRightState {
 			return Remark(fmt.Sprintf("left values from %s to %s", at-upper, at-lower))
 		}
 		return Remark(fmt.Sprintf("right values from %s to %s", at+lower, at+upper))

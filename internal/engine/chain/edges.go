@@ -66,6 +66,9 @@ func (e *Edge) keyed() bool {
 func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 	parts, by := s.DataStream().Parts, s.Keying()
 	n.wantsRevisions = n.wantsRevisions || s.DataStream().HasRevisions()
+	if by != nil && by.OnlyForJoins {
+		s.DataStream().Graph.Problem(fmt.Errorf("operator %q gets a stream of KeyByNullable, which only joins take: use KeyBy", n.UID))
+	}
 	if len(parts) > 1 {
 		open = OpenOnce(n, open)
 	}
@@ -335,7 +338,7 @@ func keyValue(keyType string, key []byte) any {
 	var v any
 	var err error
 	switch {
-	case key == nil:
+	case key == nil, string(key) == NullKey:
 		return nil
 	case keyType == "int64":
 		v, err = decodeKey[int64](key)

@@ -45,6 +45,9 @@ func NewPlacement(rt *slot.Runtime, tables []*workingcopy.Table) *Placement {
 
 // Look checks a record whose key is new in its partition.
 func (p *Placement) Look(r source.Record, key []byte) error {
+	if string(key) == NullKey { // it matches nothing, so it may be in any partition
+		return nil
+	}
 	if other, found := p.table.Elsewhere(r.Partition, key); found {
 		return p.spread("records with the key %s are in the partitions %d and %d of the topic %q", shown(r.Key, key), other, r.Partition, r.Topic)
 	}

@@ -52,6 +52,8 @@ type Keying[T any] struct {
 	KeyType      string
 	// ByOrigin is set instead of Encode if provisional values are partitioned by origin, and all other values by sender.
 	ByOrigin bool
+	// OnlyForJoins is set if a key may be NullKey.
+	OnlyForJoins bool
 	// WithKey is set if only the sender can compute keys. The function attaches the sender's key to a received value.
 	WithKey func(v T, key []byte) T
 }

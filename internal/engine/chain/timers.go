@@ -135,7 +135,7 @@ func OnTimer[K, OUT any](call func(Timer, K, *Collector[OUT]) error, c *Collecto
 	decode := KeyDecoder[K]()
 	return func(t Firing) error {
 		key, err := decode([]byte(t.Key))
-		if err != nil {
+		if err != nil && t.Key != NullKey {
 			return fmt.Errorf("decode the key of a timer: %w", err)
 		}
 		c.Begin()

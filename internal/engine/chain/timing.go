@@ -49,6 +49,7 @@ func (b *Builder) AddTiming(op *Operator) *Timing {
 	t := &Timing{Op: op, Task: b.Task, entries: []workingcopy.Entry{}}
 	t.Timed = slot.Timed{Order: op.Node.Order, WaitsForTable: op.WaitsForTable, EndsWithWatermark: op.Node.hold() != nil, Held: op.Held, Lag: op.Lag}
 	op.Time = t
+	t.Definition = op.Node.Definition()
 	b.Runtime.AddTimed(&t.Timed)
 	if flow := &op.Node.Flow; flow.TimeWait > 0 && !op.BuiltIn {
 		t.WaitForData(flow.Lag, flow.TimeWait)

@@ -80,7 +80,8 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(checkMigrations(spec, submitted.GetSpec()), checkStrictTime(spec, submitted.GetSpec()), e.checkWithdrawals(spec, submitted.GetSpec())); err != nil {
+	taken := submitted.GetSpec()
+	if err := cmp.Or(checkMigrations(spec, taken), checkStrictTime(spec, taken), checkFullJoins(spec, taken), e.checkWithdrawals(spec, taken)); err != nil {
 		return err
 	}
 	e.health.admitted()

@@ -98,6 +98,16 @@ func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
 		Message: "the node runs an earlier release, which does not support strict time; upgrade all nodes first"}
 }
 
+// checkFullJoins returns an error if the cluster has dropped the right side of a full outer join from the job's specification.
+func checkFullJoins(spec, taken *holdfastv1.JobSpec) error {
+	isFull := func(o *holdfastv1.Operator) bool { return o.GetDefinition().GetRightOuter() }
+	if !slices.ContainsFunc(spec.GetOperators(), isFull) || slices.ContainsFunc(taken.GetOperators(), isFull) {
+		return nil
+	}
+	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
+		Message: "the cluster has nodes of an earlier release, which does not support full outer joins; upgrade all nodes first"}
+}
+
 // checkWithdrawals returns an error if the job asks for final results but the cluster has dropped withdrawals from the job's
 // specification.
 func (e *Environment) checkWithdrawals(spec, taken *holdfastv1.JobSpec) error {

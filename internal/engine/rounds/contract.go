@@ -182,9 +182,9 @@ const (
 
 // Join describes a join of two streams of rows.
 type Join struct {
-	Kind                JoinKind
-	LeftOuter           bool
-	LeftType, RightType string
+	Kind                  JoinKind
+	LeftOuter, RightOuter bool
+	LeftType, RightType   string
 	// Lower and Upper are the bounds of an interval join.
 	Lower, Upper time.Duration
 	// Lateness is the allowed lateness of a window join.

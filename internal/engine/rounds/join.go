@@ -9,6 +9,9 @@ import (
 // Join adds a join.
 func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j Join, assigner window.Assigner) *chain.Stream[Row] {
 	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, JoinIn: pairOf}
+	if j.RightOuter {
+		pair.JoinIn, pair.JoinRight = fullPairOf, unmatchedRight
+	}
 	fn := &rowJoin{join: j}
 	switch j.Kind {
 	case WindowJoin:
@@ -34,6 +37,18 @@ func pairOf(op *chain.Operator, l Row, r *Row) Row {
 		more.Right = r.Value
 	}
 	return Row{Key: l.Key, Value: l.Value, More: more}
+}
+
+// fullPairOf is like pairOf for a full outer join, in which a null left value would mean that there is no partner.
+func fullPairOf(op *chain.Operator, l Row, r *Row) Row {
+	if l.Value == nil {
+		l.Value = []byte{}
+	}
+	return pairOf(op, l, r)
+}
+
+func unmatchedRight(op *chain.Operator, r Row) (Row, error) {
+	return pairOf(op, Row{Key: r.Key}, &r), nil
 }
 
 // pairRoom has the More of each joined pair of a round, and reuses them in the next round. Only Has and Right are ever set.

@@ -1,10 +1,40 @@
 package slot
 
-import "math"
+import (
+	"math"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// keepJoin updates JoinDataTime, and stops the data time of an interval join where the input has ended (rule 15.11).
+func (o *Timed) keepJoin(w *holdfastv1.Watermark) {
+	if o.DataTime < math.MaxInt64 {
+		o.JoinDataTime = o.DataTime
+	}
+	o.joinsKept = w.JoinDataTimeMs != nil
+	if !o.joinsKept {
+		return
+	}
+	o.JoinDataTime = max(o.JoinDataTime, max(w.GetJoinDataTimeMs(), math.MinInt64+o.Lag)-o.Lag)
+	if o.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN {
+		o.DataTime = o.JoinDataTime
+	}
+}
+
+// endsAheadOfInput reports whether the timers that the end of time fires may settle times that the input has not reached.
+func (o *Timed) endsAheadOfInput() bool {
+	switch d := o.Definition; d.GetKind() {
+	case holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
+		return !o.joinsKept || d.GetLeftOuter()
+	case holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF:
+		return !o.joinsKept
+	}
+	return true
+}
 
 // noteFired records that a timer for the given time fires.
 func (o *Timed) noteFired(time int64, domain Domain) {
-	if domain == EventTime && o.Watermark == math.MaxInt64 {
+	if domain == EventTime && o.Watermark == math.MaxInt64 && o.endsAheadOfInput() {
 		o.firedThrough = max(o.firedThrough, time)
 	}
 }

@@ -59,6 +59,12 @@ type Timed struct {
 	FinalThrough int64
 	// EndsWithWatermark is set if data time always ends when the watermark does.
 	EndsWithWatermark bool
+	// Definition is nil unless the operator is a window, a join or a built-in operator.
+	Definition *holdfastv1.OperatorDefinition
+	// JoinDataTime is like DataTime, but never reaches the end of time. An as-of join keeps its rows from this time on.
+	JoinDataTime int64
+	// joinsKept is set if the end of the input closes the chain's windows, but not its joins (rule 15.11).
+	joinsKept bool
 	// WaitsForTable is set by a table join, and cleared when the table is read. Until then none of the join's timers fires.
 	WaitsForTable bool
 	// `timers` holds the timers of each domain. An element is nil if the operator has no timers in that domain.
@@ -68,7 +74,7 @@ type Timed struct {
 // AddTimed registers an operator that uses watermarks or timers. Call AddTimed while the task is being created.
 func (rt *Runtime) AddTimed(o *Timed) {
 	o.rt, o.Watermark, o.DataTime = rt, math.MinInt64, math.MinInt64
-	o.firedThrough = math.MinInt64
+	o.firedThrough, o.JoinDataTime = math.MinInt64, math.MinInt64
 	o.Passed, o.FinalThrough = math.MinInt64, math.MinInt64
 	rt.a.time.operators = append(rt.a.time.operators, o)
 }
@@ -127,6 +133,7 @@ func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 	lagged := o.DataTime < o.Watermark || o.Watermark == math.MinInt64 && assign.GetRestoredCheckpointId() != 0
 	o.Watermark = watermark
 	o.DataTime = max(o.DataTime, o.dataTimeOf(w))
+	o.keepJoin(w)
 	if !lagged {
 		o.FinalThrough = o.DataTime
 	}

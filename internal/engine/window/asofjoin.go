@@ -35,7 +35,7 @@ type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 }
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
-	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF, LeftOuter: j.join.LeftOuter}
+	return j.join.definition(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF)
 }
 
 // Open declares the states.
@@ -163,6 +163,9 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAtOnce(w timed[L], out *chain.Col
 }
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT]) error {
+	if j.op.HasNullKey() {
+		return nil
+	}
 	at, version := j.time.Timestamp(), []R{}
 	a, err := j.admit(at)
 	if err != nil || a.Outdated {
@@ -319,7 +322,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[
 			return err
 		}
 	}
-	return j.discardVersions(at)
+	return j.discardVersions(min(at, j.op.Time.JoinDataTime))
 }
 
 // joinAll joins the waiting values in a range of time. If `revises` is set, it also joins the values that have already been joined.

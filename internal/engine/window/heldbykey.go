@@ -2,14 +2,13 @@ package window
 
 import (
 	"cmp"
+	"math"
 	"slices"
-
-	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// joinSide has the values of one input of an interval join. The newest ones may be held in memory, where each is linked to the previous
+// sideValues has the values of one input of an interval join. The newest ones may be held in memory, where each is linked to the previous
 // value of its key. The tag of the key's entry is the number of the key's newest value.
-type joinSide[V any] struct {
+type sideValues[V any] struct {
 	*timeline[V]
 	// `held` is nil if all values are in state.
 	held *held[V]
@@ -20,7 +19,7 @@ const mostMisses = 64
 
 // `hold` keeps the value of the current record in memory, and reports whether it could. Values up to the time `expired` are not needed
 // any more.
-func (s *joinSide[V]) hold(at int64, v *V, expired int64) (bool, error) {
+func (s *sideValues[V]) hold(at int64, v *V, expired int64) (bool, error) {
 	if s.held == nil {
 		return false, nil
 	}
@@ -38,7 +37,7 @@ func (s *joinSide[V]) hold(at int64, v *V, expired int64) (bool, error) {
 }
 
 // `partners` returns the values with timestamps between `from` and `to`, inclusive, in order. The result is valid until the next call.
-func (s *joinSide[V]) partners(from, to int64) ([]timed[V], error) {
+func (s *sideValues[V]) partners(from, to int64) ([]timed[V], error) {
 	found, err := s.near(from, to)
 	h := s.held
 	if err != nil || h == nil {
@@ -70,13 +69,37 @@ func (s *joinSide[V]) partners(from, to int64) ([]timed[V], error) {
 	return found, err
 }
 
-// expiredThrough returns the latest timestamp of the values that have expired, if they are kept for `span` after their timestamp.
-func expiredThrough(dataTime, span int64) int64 {
-	switch {
-	case dataTime == chain.EndOfTime || dataTime == chain.BeginOfTime:
-		return dataTime
-	case span < 0:
-		return Later(dataTime, -span)
+// holdNewest lets the sides of an interval join hold values in memory where they can, and restores the packs of a checkpoint.
+func holdNewest[L, R any](left *intervalSide[L, R], right *intervalSide[R, L]) error {
+	packs, err := openPacks(left.op)
+	if err != nil {
+		return err
 	}
-	return max(dataTime, chain.BeginOfTime+span) - span
+	unpackInto(packs, left.values.timeline, left.storeHeld)
+	unpackInto(packs, right.values.timeline, right.storeHeld)
+	right.beginHolding(packs)
+	left.beginHolding(packs)
+	return nil
+}
+
+func (s *intervalSide[V, P]) beginHolding(packs *packStore) {
+	// Stamps and unmatched values refer to the numbers that values have in state.
+	if s.strict || s.inputs.Exist() || s.outer || s.other.outer && s.results.CanWithdraw() {
+		return
+	}
+	s.values.held = newHeld(s.op, s.storeHeld)
+	if s.values.held == nil {
+		return
+	}
+	s.values.held.packIn(packs, s.values.timeline, func() place { return place{expiredThrough(s.time.DataTime(), s.keep), math.MaxUint64} })
+	s.op.Runtime.AddHolder(s.values.held)
+}
+
+// storeHeld puts a held value of the current key into state, unless the value has expired.
+func (s *intervalSide[V, P]) storeHeld(at int64, v V) error {
+	if at <= expiredThrough(s.time.DataTime(), s.keep) {
+		return nil
+	}
+	_, err := s.store(at, v)
+	return err
 }

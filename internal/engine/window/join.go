@@ -17,6 +17,15 @@ type Pairing[L, R, OUT any] struct {
 	JoinIn func(op *chain.Operator, left L, right *R) OUT
 	// LeftOuter is set if Join is also called for a left value without a match.
 	LeftOuter bool
+	// JoinRight is called for a right value without a match. It is nil unless the join is a full outer join.
+	JoinRight func(op *chain.Operator, right R) (OUT, error)
+}
+
+// RightOuter reports whether right values without a match are emitted.
+func (f *Pairing[L, R, OUT]) RightOuter() bool { return f.JoinRight != nil }
+
+func (f *Pairing[L, R, OUT]) definition(kind holdfastv1.OperatorKind) *holdfastv1.OperatorDefinition {
+	return &holdfastv1.OperatorDefinition{Kind: kind, LeftOuter: f.LeftOuter, RightOuter: f.RightOuter()}
 }
 
 func (f *Pairing[L, R, OUT]) put(op *chain.Operator, left L, right *R, out *chain.Collector[OUT]) error {
@@ -41,14 +50,34 @@ func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, window *
 		out.Begin()
 		return out.Take(f.put(op, left, right, out))
 	}, func() (string, string, chain.Letter) {
-		l := chain.Letter{"left": op.InLetter(LeftState, left), "right": op.InLetter(RightState, right)}
-		if window != nil {
-			l["window"] = *window
-		}
-		return "pair", "a pair", l
+		return describePair(op.InLetter(LeftState, left), op.InLetter(RightState, right), window)
 	})
 	out.Err = nil
 	return err
+}
+
+// emitRight is like emit for a right value without a match.
+func (f *Pairing[L, R, OUT]) emitRight(op *chain.Operator, right R, window *Window, out *chain.Collector[OUT]) error {
+	_, err := op.RunUnit(func() error {
+		out.Begin()
+		v, err := f.JoinRight(op, right)
+		if err == nil {
+			out.Collect(v)
+		}
+		return out.Take(err)
+	}, func() (string, string, chain.Letter) {
+		return describePair(nil, op.InLetter(RightState, right), window)
+	})
+	out.Err = nil
+	return err
+}
+
+func describePair(left, right any, window *Window) (unit, where string, l chain.Letter) {
+	l = chain.Letter{"left": left, "right": right}
+	if window != nil {
+		l["window"] = *window
+	}
+	return "pair", "a pair", l
 }
 
 // The first byte of a join's provisional input names its side.
@@ -73,7 +102,7 @@ func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.Keyed
 	if missing {
 		left.Base.Graph.Problem(fmt.Errorf("the join %q needs a function", uid))
 	}
-	out := chain.Connect(left, right, uid, joinNames[d.GetKind()], fn, func(fn Joiner[K, L, R, OUT], c *chain.Collector[OUT]) chain.CoHandler[L, R] {
+	out := chain.Connect(left.ForJoin(), right.ForJoin(), uid, joinNames[d.GetKind()], fn, func(fn Joiner[K, L, R, OUT], c *chain.Collector[OUT]) chain.CoHandler[L, R] {
 		return chain.CoHandler[L, R]{
 			First:  func(v L) error { c.Begin(); return c.End(fn.TakeLeft(v, c)) },
 			Second: func(v R) error { c.Begin(); return c.End(fn.TakeRight(v, c)) },
@@ -83,6 +112,10 @@ func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.Keyed
 	n := out.Node
 	n.BuiltIn = &chain.BuiltIn{Definition: d}
 	if d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF {
+		if d.GetRightOuter() {
+			left.Base.Graph.Problem(fmt.Errorf("the table join %q cannot be a full outer join, because a row can get a partner at any later time: "+
+				"use a left join, a window join or an interval join", uid))
+		}
 		for i := len(left.Base.Parts); i < len(n.Inputs); i++ {
 			n.Inputs[i].Table = true
 			n.Inputs[i].From.LoadTable()

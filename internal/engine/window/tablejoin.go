@@ -39,7 +39,7 @@ type tableJoin[K, L, ROW, R, OUT any] struct {
 }
 
 func (j *tableJoin[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
-	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN, LeftOuter: j.join.LeftOuter}
+	return j.join.definition(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN)
 }
 
 // Open declares the states.
@@ -97,6 +97,9 @@ func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L) error {
 }
 
 func (j *tableJoin[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT]) error {
+	if j.op.HasNullKey() {
+		return nil
+	}
 	if j.inputs.Exist() {
 		if outdated, err := j.replaceOrigin(); outdated || err != nil {
 			return err

@@ -99,28 +99,37 @@ type windowJoin[K, L, R, OUT any] struct {
 }
 
 func (w *windowJoin[K, L, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
-	return &holdfastv1.OperatorDefinition{
-		Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN, Windows: w.windows.plan.Assigner.definition(), LeftOuter: w.join.LeftOuter,
-		AllowedLatenessMs: milliseconds(w.windows.plan.Lateness),
-	}
+	d := w.join.definition(holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN)
+	d.Windows, d.AllowedLatenessMs = w.windows.plan.Assigner.definition(), milliseconds(w.windows.plan.Lateness)
+	return d
 }
 
 // joinAll emits the pairs of a window.
 func (w *windowJoin[K, L, R, OUT]) joinAll(_ K, pane Pane, v bothSides[L, R], _ *chain.Collector[OUT]) error {
 	op, out := w.windows.op, w.windows.out
+	if len(v.left) == 0 || len(v.right) == 0 || op.HasNullKey() {
+		return w.emitUnmatched(&pane.Window, v)
+	}
 	for _, left := range v.left {
 		for i := range v.right {
 			if err := w.join.emit(op, left, &v.right[i], &pane.Window, out); err != nil {
 				return err
 			}
 		}
-		if len(v.right) == 0 && w.join.LeftOuter {
-			if err := w.join.emit(op, left, nil, &pane.Window, out); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
+}
+
+// emitUnmatched emits the values of the outer sides of a window without pairs.
+func (w *windowJoin[K, L, R, OUT]) emitUnmatched(window *Window, v bothSides[L, R]) (err error) {
+	op, out := w.windows.op, w.windows.out
+	for i := 0; err == nil && w.join.LeftOuter && i < len(v.left); i++ {
+		err = w.join.emit(op, v.left[i], nil, window, out)
+	}
+	for i := 0; err == nil && w.join.RightOuter() && i < len(v.right); i++ {
+		err = w.join.emitRight(op, v.right[i], window, out)
+	}
+	return err
 }
 
 // Open declares the states.
@@ -133,11 +142,17 @@ func (w *windowJoin[K, L, R, OUT]) Open(op *chain.Operator) error {
 }
 
 func (w *windowJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) error {
+	if !w.join.LeftOuter && w.windows.op.HasNullKey() {
+		return nil
+	}
 	w.windows.out = out
 	return w.windows.take(sided[L, R]{left: v})
 }
 
 func (w *windowJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) error {
+	if !w.join.RightOuter() && w.windows.op.HasNullKey() {
+		return nil
+	}
 	w.windows.out = out
 	return w.windows.take(sided[L, R]{right: v, isRight: true})
 }
