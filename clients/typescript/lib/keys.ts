@@ -30,7 +30,7 @@ export function keyEncoder<K>(type: Codec<K>): (key: K) => Encoded {
   }
 }
 
-/** The bytes that stand for a key that matches nothing in a join (docs/internals/protocol.md, 16.12). */
+/** The bytes that stand for a key that matches nothing in a join (docs/internals/protocol.md, 16.14). */
 export const NULL_KEY: Buffer = Buffer.from("ff6e756c6cfff87f", "hex")
 
 /** Returns the parts of a key that have no parts themselves. */

@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// NullKey is the encoded key that matches nothing in a join, whatever the type of the other keys (docs/internals/protocol.md, 16.12).
+// NullKey is the encoded key that matches nothing in a join, whatever the type of the other keys (docs/internals/protocol.md, 16.14).
 const NullKey = "\xffnull\xff\xf8\x7f"
 
 // HasNullKey reports whether the current key is [NullKey].

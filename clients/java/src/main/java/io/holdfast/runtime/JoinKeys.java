@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /** The rules for the keys of one join. As in SQL, a key that is null or has a null part matches nothing. */
 public final class JoinKeys {
-    /** The bytes that stand for a key that matches nothing (docs/internals/protocol.md, 16.12). */
+    /** The bytes that stand for a key that matches nothing (docs/internals/protocol.md, 16.14). */
     static final byte[] NULL = HexFormat.of().parseHex("ff6e756c6cfff87f");
     private static final int DEEPEST = 32;
 
