@@ -46,9 +46,9 @@ type Attempt struct {
 	// of the newest SinkAck. `broken` is set once the attempt has failed.
 	written, told uint64
 	broken        bool
-	// `cut` is the newest checkpoint that was passed to Cut, and cutTime is the data time that was passed in the same call.
-	cut     uint64
-	cutTime *int64
+	// `cut` is the newest checkpoint that was passed to Cut, and cutTimes has the data times that were passed in the same call.
+	cut      uint64
+	cutTimes map[string]*int64
 	// `awaited` is the newest checkpoint that was seen waiting for its cut while the spool was full, and awaitedSince is when.
 	awaited      uint64
 	awaitedSince time.Time
@@ -187,11 +187,11 @@ func (o *Attempt) Append(seq uint64, sink, bytes int, b *holdfastv1.OutputBatch)
 	})
 }
 
-// Cut records that all output so far belongs to the given checkpoint. dataTime is the data time up to which the output is complete,
-// or nil if the subtask has no event time.
-func (o *Attempt) Cut(checkpoint uint64, dataTime *int64) {
+// Cut records that all output so far belongs to the given checkpoint. dataTimes has, by uid, the data time up to which the
+// output of each sink is complete, or nil if the subtask has no event time.
+func (o *Attempt) Cut(checkpoint uint64, dataTimes map[string]*int64) {
 	o.submit(0, func() {
-		o.cut, o.cutTime = checkpoint, dataTime
+		o.cut, o.cutTimes = checkpoint, dataTimes
 		if err := o.spool.Cut(checkpoint); err != nil && !o.broken {
 			o.fail(spoolError(err))
 		}

@@ -26,9 +26,9 @@ func (o *Attempt) Ready(checkpoint uint64) {
 		if !ok || o.broken || o.pendingID() != checkpoint {
 			return
 		}
-		var dataTime *int64
+		var dataTimes map[string]*int64
 		if o.cut == checkpoint && feature.Connectors.EnabledAt(o.spools.node.ClusterVersion()) {
-			dataTime = o.cutTime
+			dataTimes = o.cutTimes
 		}
 		o.uploads.Begin(o.ctx, checkpoint, func(ctx context.Context) {
 			outputs, err := o.write(ctx, checkpoint, units)
@@ -36,7 +36,7 @@ func (o *Attempt) Ready(checkpoint uint64) {
 				o.cannotWrite(ctx, checkpoint, err)
 				return
 			}
-			o.ackWritten(ctx, checkpoint, dataTime, outputs)
+			o.ackWritten(ctx, checkpoint, dataTimes, outputs)
 		})
 	})
 }
@@ -131,10 +131,10 @@ func (o *Attempt) cannotWrite(ctx context.Context, checkpoint uint64, err error)
 var errOutputRefused = errors.New("the acknowledgement of the output was refused")
 
 // ackWritten proposes the ack of the written units, in as many parts as needed.
-func (o *Attempt) ackWritten(ctx context.Context, checkpoint uint64, dataTime *int64, outputs []*internalv1.SinkOutputHandle) {
+func (o *Attempt) ackWritten(ctx context.Context, checkpoint uint64, dataTimes map[string]*int64, outputs []*internalv1.SinkOutputHandle) {
 	for i, p := range splitOutputs(outputs) {
 		for _, x := range p.outputs {
-			x.WatermarkMs = dataTime
+			x.WatermarkMs = dataTimes[x.OperatorUid]
 		}
 		ack := &internalv1.AckOutput{
 			SubtaskId: o.Subtask, FencingToken: o.Token, CheckpointId: checkpoint,

@@ -171,7 +171,7 @@ func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 		}
 	}
 	if h.output.host != nil {
-		h.output.host.Cut(n, h.time.outputTime())
+		h.output.host.Cut(n, h.output.dataTimes(h.time))
 	}
 }
 

@@ -347,12 +347,12 @@ func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 }
 
 // outputTime returns the data time up to which the subtask has emitted its results, or nil if the subtask has no input that could
-// hold time back.
-func (t *heldTime) outputTime() *int64 {
+// hold time back. For an upsert sink, the end of the input leaves data time where a next run may withdraw rows (rule U8).
+func (t *heldTime) outputTime(upserts bool) *int64 {
 	switch {
 	case t == nil, t.passed.Vacant, !t.hasDataTime && t.passed.Idle && t.passed.Time == watermark.None:
 		return nil
-	case t.passed.Time == watermark.End:
+	case t.passed.Time == watermark.End && !upserts:
 		return new(watermark.End)
 	}
 	return new(t.passed.DataTime())

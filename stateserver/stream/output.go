@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/output"
@@ -68,6 +69,15 @@ func (x *session) beginOutput(f facts) {
 		Acked: func(through uint64) { x.outputKept(token, through) }, Failed: func(e *holdfastv1.Error) { x.outputFailed(token, e) },
 	}
 	x.s.cfg.Spools.Begin(h.ctx, out.host)
+}
+
+// dataTimes returns the data time up to which the output of each sink is complete, by uid.
+func (out *heldOutput) dataTimes(t *heldTime) map[string]*int64 {
+	times := map[string]*int64{}
+	for _, s := range out.host.Sinks {
+		times[s.OperatorUid] = t.outputTime(traits.OfSink(out.sinks[s.Id].spec).GetUpserts())
+	}
+	return times
 }
 
 // publishedSinks returns the exactly-once sinks of a job, keyed by uid.
