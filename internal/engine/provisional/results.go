@@ -103,6 +103,11 @@ func (r *Results) Emit(result *Result, emit func() error) error {
 	return r.send(result, emit)
 }
 
+// EmitFinal is a quicker Emit for a first result for which MayChange is false.
+func (r *Results) EmitFinal(at int64, emit func() error) error {
+	return r.op.Task.Send(chain.EnvelopeOf(at, slot.Plain), emit)
+}
+
 // EmitUnit is like Emit for a result that may fail by itself. See [chain.Operator.RunUnit] for `describe`.
 func (r *Results) EmitUnit(result *Result, emit func() error, describe func() (unit, where string, l chain.Letter)) error {
 	return r.send(result, func() error {
