@@ -526,7 +526,7 @@ class KeyedStream(DataStream):
 
             orders.key_by(order_id).join(payments.key_by(order_id)).window(TumblingEventTimeWindows.of(hour)).apply(match)
 
-        `how` is "inner" or "left"."""
+        `how` is "inner", "left" or "full". As in SQL, a key that is None or has such a part matches nothing."""
         return JoinedStreams(*self._with_other(other), how)
 
     def interval_join(self, other: KeyedStream, how: str = "inner") -> IntervalJoined[DataStream]:
@@ -535,7 +535,7 @@ class KeyedStream(DataStream):
             paid = orders.key_by(order_id).interval_join(payments.key_by(order_id))
             paid.between(timedelta(0), timedelta(hours=1)).process(match)
 
-        `how` is "inner" or "left"."""
+        `how` is "inner", "left" or "full". As in SQL, a key that is None or has such a part matches nothing."""
         return IntervalJoined(*self._with_other(other), how)
 
     def join_table(
@@ -558,6 +558,11 @@ class KeyedStream(DataStream):
         state. By default it comes from the type of `table`, or from the annotation of the function's second parameter. If `table`
         is the result of a table join, it may also come from that join's function: from its annotation, or from the class that
         it calls, as in `lambda a, b: Joined(a, b)`."""
+        if how == "full":
+            raise JobProgramError(
+                "a table join cannot be a full outer join, because a row can get a partner at any later time: "
+                'use how="left", a window join or an interval join'
+            )
         selector = table._inputs[0].selector if isinstance(table, KeyedStream) else None
         row_type = row_type or table_row(table._type(), table._annotated(), function, selector is not None)
         value_type = self._stored_type() if as_of else self._type()  # a released job may have values that never had to wait

@@ -230,6 +230,8 @@ class StreamExecutionEnvironment(Settings):
             finals = any(node.flow.hold is not None and not node.flow.hold.implicit for node in self._nodes)
             if finals and _withdraws(spec) and not _withdraws(accepted):
                 raise JobProgramError("the program uses final(), which the nodes do not support yet: upgrade them")
+            if _has_full_join(spec) and not _has_full_join(accepted):
+                raise JobProgramError("the program uses a full outer join, which the nodes do not support yet: upgrade them")
             if _built_ins(accepted) != _built_ins(spec):
                 raise JobProgramError("the program uses built-in operators, which the nodes do not support yet: upgrade them")
             found = {operator.uid: operator.sink for operator in accepted.operators}
@@ -272,6 +274,10 @@ def _for_exactly_once(connector: Any) -> Any:
 
 def _withdraws(spec: job.JobSpec) -> bool:
     return any(operator.definition.withdraws for operator in spec.operators)
+
+
+def _has_full_join(spec: job.JobSpec) -> bool:
+    return any(operator.definition.right_outer for operator in spec.operators)
 
 
 def _built_ins(spec: job.JobSpec) -> list[str]:

@@ -22,14 +22,14 @@ Process = Callable[[Any, str], S]
 
 def join_of(function: Any, how: str, types: tuple[Any, Any], late: OutputTag | None = None) -> Join:
     """Validates the settings of a join, and returns them."""
-    if how not in ("inner", "left"):
-        raise JobProgramError(f'how must be "inner" or "left", not {how!r}')
+    if how not in ("inner", "left", "full"):
+        raise JobProgramError(f'how must be "inner", "left" or "full", not {how!r}')
     if not callable(function):
         raise JobProgramError(f"a join needs a function of two values, not {function!r}")
     if is_async(function):
         raise JobProgramError("the function of a join cannot be a coroutine function: await in a later map or flat_map")
     check_call("the function of a join", function, "left", "right")
-    return Join(function, how == "left", types, late)
+    return Join(function, how != "inner", types, late, right=how == "full")
 
 
 class JoinedStreams(Generic[S]):
@@ -59,7 +59,7 @@ class JoinedWindows(Generic[S]):
 
     def apply(self, function: Callable[[Any, Any], Any], uid: str = "") -> S:
         """Calls a function with each pair of values of a key and a window. The function returns one value, or yields any number.
-        With how="left" a value of the first stream without a partner is paired with None."""
+        With how="left" a value of the first stream without a partner is paired with None, and with how="full" one of either."""
         join = join_of(function, self._streams._how, self._streams._types)
         operator = operator_of(dataclasses.replace(self._plan, join=join))
         operator.__name__ = getattr(function, "__name__", "join").replace("<lambda>", "window")
@@ -90,7 +90,8 @@ class IntervalJoined(Generic[S]):
 
     def process(self, function: Callable[[Any, Any], Any], uid: str = "") -> S:
         """Calls a function with each pair, as soon as both values have arrived. The function returns one value, or yields any
-        number. With how="left", a value of the first stream that can no longer get a partner is paired with None."""
+        number. With how="left", a value of the first stream that can no longer get a partner is paired with None. With
+        how="full", so is one of the second."""
         if self._bounds is None:
             raise JobProgramError("an interval join needs its interval, such as between(timedelta(0), timedelta(minutes=15))")
         return self._process(IntervalJoin(join_of(function, self._how, self._types, self._late), *self._bounds), uid)

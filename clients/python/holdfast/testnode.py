@@ -122,6 +122,7 @@ def _check_version(old: job.Operator, new: job.Operator) -> None:
         "the kind of the operator has changed": was.kind != now.kind,
         "its windows have changed": was.windows != now.windows,
         "it has become a left join": now.left_outer and not was.left_outer,
+        "it has become a full outer join": now.right_outer and not was.right_outer,
         "the declared type of its values has changed": any(s.name in rewrapped for s in old.states),
         "an aggregate has another kind": any(kinds.get(one.name, one.kind) != one.kind for one in now.aggregates),
     }

@@ -58,6 +58,49 @@ def test_none_matches_nothing(key, join, how):
     assert sorted(test.output()) == [("?left", None)] * (how == "left") + [("left", "right")]
 
 
+@pytest.mark.parametrize("join", JOINS)
+def test_a_key_with_a_none_part_matches_nothing(join):
+    def by_pair(stream):
+        return stream.key_by(lambda value: (1, (None if value.startswith("?") else "null",)))
+
+    test = StreamTest(lambda lefts, rights: JOINS[join](by_pair(lefts), by_pair(rights), "left"))
+    test.send("?right", "right", at=1, to="rights")
+    test.send("?left", "left", at=2, to="lefts")
+    test.restart()
+    test.end()
+    assert sorted(test.output()) == [("?left", None), ("left", "right")]
+
+
+@pytest.mark.parametrize("join", ["interval", "window"])
+def test_a_full_join_keeps_both_sides_through_a_pause(join):
+    def by_letter(stream):
+        return stream.key_by(lambda value: None if value.startswith("?") else value[0])
+
+    test = StreamTest(lambda lefts, rights: JOINS[join](by_letter(lefts), by_letter(rights), "full").final())
+    test.send("a1", "a1", "d1", "?1", at=100, to="lefts")
+    test.send("b2", "c2", "?2", at=600, to="rights")
+    test.watermark(5000, data_time=0)
+    test.restart()
+    test.send("a2", at=500, to="rights")
+    test.send("b1", at=100, to="lefts")
+    test.end()
+    pairs = sorted(f"{left or ''}+{right or ''}" for left, right in test.output())
+    assert pairs == ["+?2", "+c2", "?1+", "a1+a2", "a1+a2", "b1+b2", "d1+"]
+
+
+@pytest.mark.parametrize("join", ["table", "as-of"])
+def test_a_table_refuses_a_full_join(join):
+    with pytest.raises(hf.JobProgramError, match="cannot be a full outer join"):
+        StreamTest(lambda lefts, rights: JOINS[join](keyed(lefts, 1), keyed(rights, 1), "full"))
+
+
+def test_numbers_of_different_types_in_a_key_are_reported(caplog):
+    test = StreamTest(lambda lefts, rights: JOINS["interval"](keyed(lefts, ("a", 1)), keyed(rights, ("a", 1.0)), "inner"))
+    test.send("left", at=1, to="lefts")
+    test.send("right", at=1, to="rights")
+    assert "have int and float in the same part" in caplog.text
+
+
 def test_a_function_refuses_none():
     test = StreamTest(lambda values: keyed(values, "a").process(lambda value, ctx: [ctx.get_current_key()]))
     with pytest.raises(Exception, match="only windows and joins take None"):

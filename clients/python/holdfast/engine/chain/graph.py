@@ -327,7 +327,7 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
         kind = OriginStage if given.by_origin else EdgeStage
         stage = kind(task, edge, crossing(given), given.selector, given.partitioner, given.stamped)
         stage.operator.keys.declare(node.key_class())
-        stage.operator.keys.nullable = node.flow.definition is not None
+        stage.operator.keys.adapt_to(node.flow.definition)
         if behind is not None:
             behind.publishes()
             if stage.is_outlet():

@@ -48,7 +48,8 @@ class Operator:
         self.subtask = task.subtask if task else (0, 1, 0)
         self.states: list[job.StateDescriptor] = []
         self.operator_states: list[tuple[job.OperatorStateDescriptor, Any]] = []
-        self.keys = Keys(task.key_types.get(uid, "") if task else "", nullable=self.flow.definition is not None)
+        self.keys = Keys(task.key_types.get(uid, "") if task else "")
+        self.keys.adapt_to(self.flow.definition)
         self.key: Any = None  # the key of the current record, in the working copy's form
         self.keyless = False  # the current value has no key, although another input is keyed
         self.tables: list[Table] = []
@@ -149,6 +150,10 @@ class Operator:
     def current_key(self) -> Any:
         key = self.held_key()
         return self.keys.give(key[1] if self.task and self.task.copy.co_partitioned else key)
+
+    def has_null_key(self) -> bool:
+        """Reports whether the current key is None, which matches nothing in a join."""
+        return self.keys.has_null and self.current_key() is None
 
     def encoded_key(self) -> bytes:
         key = self.held_key()

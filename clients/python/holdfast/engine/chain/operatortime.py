@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
+from holdfast._proto import job_pb2 as job
 from holdfast.engine.probe.totals import moment
 from holdfast.engine.statecodec.keys import NULL
 from holdfast.errors import StateError
@@ -38,6 +39,7 @@ class OperatorTime:
         self.reached: int = BEGIN_OF_TIME  # the watermark whose timers are firing or have fired
         self.data_time: int = BEGIN_OF_TIME  # the same for data time
         self.fired_through = BEGIN_OF_TIME  # the latest event timer that the final watermark has fired
+        self.join_data_time = BEGIN_OF_TIME  # like data time, but it never ends; an as-of join keeps its rows from here on
         self.passed = BEGIN_OF_TIME  # the data time whose timers have all fired
         self.final_through = BEGIN_OF_TIME  # data time, frozen while it catches up, so that new results do not overtake held ones
         self._lag = 0  # how far its data time trails the subtask's, since upstream results may change
@@ -70,8 +72,28 @@ class OperatorTime:
             data_time = watermark
         data_time = min(data_time, watermark)
         self.data_time = max(self.data_time, data_time if data_time == END_OF_TIME else data_time - self._lag)
+        self._keep_join()
         if not lagged:
             self.final_through = self.data_time
+
+    def _keep_join(self) -> None:
+        """Updates `join_data_time`, and stops the data time of an interval join where the input has ended (15.11)."""
+        if self.data_time < END_OF_TIME:
+            self.join_data_time = self.data_time
+        ended_at, definition = self._task.time.joins_ended_at, self._operator.flow.definition
+        if ended_at is None or definition is None:
+            return
+        self.join_data_time = max(self.join_data_time, ended_at - self._lag)
+        if definition.kind == job.OPERATOR_KIND_INTERVAL_JOIN:
+            self.data_time = self.join_data_time
+
+    def ended_through(self) -> int:
+        """Returns `fired_through`, unless the operator is a join that the end of the input has left ready for a next run."""
+        definition = self._operator.flow.definition
+        if self._task.time.joins_ended_at is None or definition is None:
+            return self.fired_through
+        only_pairs = definition.kind == job.OPERATOR_KIND_INTERVAL_JOIN and not definition.left_outer
+        return BEGIN_OF_TIME if only_pairs or definition.kind == job.OPERATOR_KIND_TABLE_JOIN_AS_OF else self.fired_through
 
     def timestamp(self) -> int | None:
         return self._task.timestamp()

@@ -197,7 +197,9 @@ class Stage:
         if missing and self.task.placement is not None:
             table, batch = self.tables[0], self.task.batch
             new = zip(self.records, self.keys, self.entries[0])
-            self.task.placement.look(table.entries, ((batch[record], key) for record, key, entry in new if entry is None))
+            anywhere = self.operator.keys.matches_nothing  # such a key may be in any partition
+            placed = ((batch[record], key) for record, key, entry in new if entry is None and not anywhere(key[1]))
+            self.task.placement.look(table.entries, placed)
         if self.task.undo is not None:
             records = self.records
             rising = isinstance(records, range) or all(map(lt, records, islice(records, 1, None)))

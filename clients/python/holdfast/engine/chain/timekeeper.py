@@ -31,6 +31,7 @@ class Timekeeper:
         self.on_overdue: Callable[[], None] = lambda: None  # called when a timer is due before the next record
         self.near_limit = False  # a window holds too much state that only revisions need
         self.has_room = True  # whether the node has room for more provisional values
+        self.joins_ended_at: int | None = None  # the data time of joins, if the end of the input closes only windows
         self.tables_ended = False  # the as-of join at the head of the chain gets no more rows
         self._operators: list[Operator] = []  # in the order of the chain
         self._after_holds: list[Operator] = []  # the functions whose time waits for the data, with or without timers
@@ -98,7 +99,7 @@ class Timekeeper:
         fired.
         """
         times = [operator.time for operator, _ in self._timers_of(DATA_TIME)]
-        return max((time.fired_through for time in times if time.reached == END_OF_TIME), default=None)
+        return max((time.ended_through() for time in times if time.reached == END_OF_TIME), default=None)
 
     def revise(self) -> None:
         """Emits the revisions that the records of a batch have asked for."""

@@ -177,6 +177,7 @@ class EventTime:
         data_time = mark.data_time_ms if mark.HasField("data_time_ms") else None
         self._keeper.has_room = not mark.state_near_limit
         self._keeper.tables_ended |= mark.tables_ended
+        self._keeper.joins_ended_at = mark.join_data_time_ms if mark.HasField("join_data_time_ms") else None
         self._keeper.advance(mark.time_ms, data_time, mark.tables_loading)
         self._advancing = False
         self._let_out()

@@ -18,9 +18,11 @@ from operator import countOf
 from typing import Any
 from uuid import UUID
 
+from holdfast._proto import job_pb2 as job
 from holdfast.errors import JobProgramError, StateError
 
 from .codec import BYTES, FLOAT64, SCALARS, STRING, Codec, same
+from .compositekeys import CompositeKeys
 from .exactjson import ExactJson, Unkept, dumps, of_numpy
 from .typewalk import Types, parts
 
@@ -182,8 +184,10 @@ class Keys:
     because a dict treats 1, 1.0 and True as the same key. So all keys must have one type: the declared type, or else the state's
     key type, or else the type of most of the first keys."""
 
-    def __init__(self, stored: str = "", nullable: bool = False) -> None:
-        self.nullable = nullable  # None is a key
+    def __init__(self, stored: str = "") -> None:
+        self.nullable = False  # None is a key
+        self._of_join = False
+        self._composites = CompositeKeys()
         self.has_null = False  # it has come
         # The key type of the existing state, as nodes name it, including keys that have arrived since. Bytes count as strings
         # (4.11).
@@ -196,6 +200,15 @@ class Keys:
         self._decode: Callable[[Any], Any] = BYTES.decode
         self._declared: Any = None
         self._named: set[type] = set()  # subclasses of the type that are declared or already logged
+
+    def adapt_to(self, definition: job.OperatorDefinition | None) -> None:
+        """Applies the rules of the operator that gets the keys. Windows and joins take None."""
+        self.nullable = definition is not None
+        self._of_join = definition is not None and definition.kind not in (job.OPERATOR_KIND_WINDOW, job.OPERATOR_KIND_BUILT_IN)
+
+    def matches_nothing(self, held: object) -> bool:
+        """Reports whether a key in the working copy's form is the null key of a join."""
+        return held is NULL and self._of_join
 
     def is_known_at_restore(self, checkpoints: bool) -> bool:
         """Reports whether a later attempt knows the type of the keys before the attempt has seen a key. A checkpoint records only
@@ -254,6 +267,8 @@ class Keys:
             key, type_ = of_numpy(key), _type_of(key)
             self._check(key, type_)
         try:
+            if self._of_join and self.stored == "json" and not self._composites.can_match(key):
+                return self._null()
             return self._encode(key)
         except Unkept as error:
             (part,) = error.args[1:] or (key,)

@@ -76,7 +76,7 @@ class TableJoinAsOf(JoinOperator):
         return admitted
 
     def process_element2(self, value: Any) -> None:
-        if self._operator.keys.has_null and self._operator.current_key() is None:  # it matches nothing
+        if self._operator.has_null_key():  # it matches nothing
             return
         self._migrate()
         time, label = self._task.timestamp() or 0, self._label(2)
@@ -160,7 +160,7 @@ class TableJoinAsOf(JoinOperator):
     def _discard(self, last: int) -> None:
         """Discards the values up to a time, and the rows that later values do not need."""
         self._waiting.remove(BEGIN_OF_TIME, last + 1)
-        self._discard_rows(last)
+        self._discard_rows(min(last, self._time.join_data_time))
 
     def _join_all(self, time: int, revises: bool = False) -> None:
         """Joins the waiting values with the given timestamp. With `revises`, joined values are joined again."""

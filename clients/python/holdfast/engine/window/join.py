@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import struct
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from itertools import product
 from types import GeneratorType
 from typing import Any
 
@@ -41,6 +42,13 @@ class Join:
     late: OutputTag | None = None
     table_key: Callable[[Any], Any] | None = None  # of a table with key_by
     from_files: bool = False  # the table is read from files
+    right: bool = False  # a right value without a partner is joined with None
+
+    def pairs(self, lefts: Sequence[Any], rights: Sequence[Any], null_key: bool) -> Iterable[tuple[Any, Any]]:
+        """Returns the pairs of a window."""
+        if lefts and rights and not null_key:
+            return product(lefts, rights)
+        return [(left, None) for left in lefts if self.left] + [(None, right) for right in rights if self.right]
 
     def row(self, update: Any) -> Any:
         """Returns the row that a value of a table has, or None for a deletion."""

@@ -55,7 +55,7 @@ class WindowOperator(TimedOperator):
             early_results_ms=plan.early,
         )
         if plan.join is not None:
-            found.left_outer = plan.join.left
+            found.left_outer, found.right_outer = plan.join.left, plan.join.right
             found.wrapped_states.extend(wrapped_sides(plan.join.types))
         else:
             found.aggregates.extend(self._accumulators.definitions())
@@ -93,12 +93,17 @@ class WindowOperator(TimedOperator):
         raise NotImplementedError
 
     def process_element1(self, value: Any) -> None:
-        self.process_element((0, value), 1)
+        if not self._operator.keys.has_null or self._has_use_for(left=True):
+            self.process_element((0, value), 1)
 
     def process_element2(self, value: Any) -> None:
-        if self._operator.keys.has_null and self._operator.current_key() is None:  # it matches nothing
-            return
-        self.process_element((1, value), 2)
+        if not self._operator.keys.has_null or self._has_use_for(left=False):
+            self.process_element((1, value), 2)
+
+    def _has_use_for(self, left: bool) -> bool:
+        """Reports whether a join needs the current value. The null key matches nothing, so only an outer side needs it."""
+        join = self._plan.join
+        return join is None or (join.left if left else join.right) or not self._operator.has_null_key()
 
     def _add_late(self, value: Any, time: int) -> None:
         """Counts a value whose windows have all expired."""
@@ -132,9 +137,8 @@ class WindowOperator(TimedOperator):
             self._emit_values(results)
             return
         lefts, rights = value
-        for left in lefts:
-            for right in rights or ([None] if join.left else []):
-                self._run_unit(self._operator, self._describe_pair, self._pair, join, window, left, right)
+        for left, right in join.pairs(lefts, rights, self._operator.has_null_key()):
+            self._run_unit(self._operator, self._describe_pair, self._pair, join, window, left, right)
 
     def _pair(self, join: Join, window: TimeWindow, left: Any, right: Any) -> None:
         self._emit_values(join.results(self._fresh(left), self._fresh(right)))

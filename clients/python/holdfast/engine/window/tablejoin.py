@@ -71,7 +71,7 @@ class TableJoin(JoinOperator):
         return True
 
     def process_element2(self, value: Any) -> None:
-        if self._operator.keys.has_null and self._operator.current_key() is None:  # it matches nothing
+        if self._operator.has_null_key():  # it matches nothing
             return
         self._migrate()
         if self._inputs.exist and not self._track_origin(self._label(2)):
