@@ -8,11 +8,9 @@ import (
 
 // keepJoin updates JoinDataTime, and stops the data time of an interval join where the input has ended (rule 15.11).
 func (o *Timed) keepJoin(w *holdfastv1.Watermark) {
-	if o.DataTime < math.MaxInt64 {
-		o.JoinDataTime = o.DataTime
-	}
 	o.joinsKept = w.JoinDataTimeMs != nil
 	if !o.joinsKept {
+		o.JoinDataTime = o.DataTime
 		return
 	}
 	o.JoinDataTime = max(o.JoinDataTime, max(w.GetJoinDataTimeMs(), math.MinInt64+o.Lag)-o.Lag)

@@ -61,7 +61,7 @@ type Timed struct {
 	EndsWithWatermark bool
 	// Definition is nil unless the operator is a window, a join or a built-in operator.
 	Definition *holdfastv1.OperatorDefinition
-	// JoinDataTime is like DataTime, but never reaches the end of time. An as-of join keeps its rows from this time on.
+	// JoinDataTime equals DataTime unless joinsKept is set. An as-of join keeps its rows from this time on.
 	JoinDataTime int64
 	// joinsKept is set if the end of the input closes the chain's windows, but not its joins (rule 15.11).
 	joinsKept bool

@@ -39,7 +39,7 @@ class OperatorTime:
         self.reached: int = BEGIN_OF_TIME  # the watermark whose timers are firing or have fired
         self.data_time: int = BEGIN_OF_TIME  # the same for data time
         self.fired_through = BEGIN_OF_TIME  # the latest event timer that the final watermark has fired
-        self.join_data_time = BEGIN_OF_TIME  # like data time, but it never ends; an as-of join keeps its rows from here on
+        self.join_data_time = BEGIN_OF_TIME  # data time, or where the input ended; an as-of join keeps its rows from here on
         self.passed = BEGIN_OF_TIME  # the data time whose timers have all fired
         self.final_through = BEGIN_OF_TIME  # data time, frozen while it catches up, so that new results do not overtake held ones
         self._lag = 0  # how far its data time trails the subtask's, since upstream results may change
@@ -78,10 +78,9 @@ class OperatorTime:
 
     def _keep_join(self) -> None:
         """Updates `join_data_time`, and stops the data time of an interval join where the input has ended (15.11)."""
-        if self.data_time < END_OF_TIME:
-            self.join_data_time = self.data_time
         ended_at, definition = self._task.time.joins_ended_at, self._operator.flow.definition
         if ended_at is None or definition is None:
+            self.join_data_time = self.data_time
             return
         self.join_data_time = max(self.join_data_time, ended_at - self._lag)
         if definition.kind == job.OPERATOR_KIND_INTERVAL_JOIN:
