@@ -7,12 +7,13 @@ import (
 	"github.com/holdfast-io/holdfast/integration/generated/reference"
 )
 
-// GenerateChain returns a case of a seed whose results change on the way: a chain of up to three windows or joins, with stateless
-// functions between them, that writes to a table or to files.
+// GenerateChain returns a case of a seed whose results change on the way: a chain of up to three windows or joins, with
+// functions between them, that writes to a table, to files or to a topic.
 func GenerateChain(seed uint64, history bool) job.Case {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 2)), history: history, sparse: true}
 	for length := pick(&g, 1, 2, 2, 3, 3, 3); ; {
 		if g.attemptChain(length) {
+			g.vary()
 			return g.Case
 		}
 	}
@@ -20,6 +21,9 @@ func GenerateChain(seed uint64, history bool) job.Case {
 
 func (g *generator) attemptChain(length int) bool {
 	g.chainSettings()
+	if length == 1 && g.oneIn(2) { // few chains meet the rules of this version by chance
+		g.Job.Version = 10
+	}
 	last := g.source("")
 	if Check(g.Case) != nil {
 		return false
@@ -27,15 +31,24 @@ func (g *generator) attemptChain(length int) bool {
 	if g.oneIn(3) {
 		last = g.extend(last, job.Map, job.Rekey, job.Split, job.Running)
 	}
+	if g.oneIn(8) {
+		last = g.extend(g.extend(last, job.Final), job.Timers, job.Timeout)
+	}
 	for range length {
-		next := g.extend(last, job.Window, job.Window, job.Window, job.Window, job.WindowJoin, job.IntervalJoin, job.IntervalJoin, job.AsOfJoin)
+		next := g.extend(last, job.Window, job.Window, job.Window, job.Window, job.WindowJoin, job.IntervalJoin, job.IntervalJoin, job.AsOfJoin, job.Distinct)
 		if next == last {
 			return false
 		}
 		last = next
+		if g.acting && g.oneIn(2) { // here the results of a window still have their order
+			last = g.extend(last, job.Running, job.Lag, job.Lag, job.Timers, job.Timeout, countWindow)
+		}
 		for range pick(g, 0, 0, 1, 1, 2) {
 			last = g.extend(last, job.Map, job.Filter, job.Filter, job.Split, job.Rekey, job.Rekey, job.Rebalance, job.Rebalance,
 				job.Union, job.TableJoin, job.Final)
+		}
+		if g.oneIn(4) {
+			last = g.extend(last, job.Lag, job.Tally, job.Async, job.Timers, countWindow)
 		}
 	}
 	for i, n := range g.Job.Nodes {
@@ -43,11 +56,22 @@ func (g *generator) attemptChain(length int) bool {
 			g.try(func() { g.Job.Nodes[i].Observed = false })
 		}
 	}
+	if g.Job.Files && !g.oneIn(4) {
+		g.try(g.useTopic)
+	}
 	if g.oneIn(4) {
 		g.try(g.failure)
 	}
 	g.events()
 	return g.Job.Provisional(last)
+}
+
+// useTopic replaces the job's files by a topic, which gets only the results that come once.
+func (g *generator) useTopic() {
+	g.Job.Files = false
+	for i, n := range g.Job.Nodes {
+		g.Job.Nodes[i].Observed = n.Observed && !g.Job.Changes(n.ID)
+	}
 }
 
 func (g *generator) chainSettings() {
@@ -57,8 +81,9 @@ func (g *generator) chainSettings() {
 	}}
 	// Without haste, only lateness and early results change a result. They do so in strict time too.
 	g.Job.Strict = !g.Job.Hasty && g.oneIn(3)
-	g.Job.Files = g.Job.Hasty && g.oneIn(10)
+	g.Job.Files = g.Job.Hasty && g.oneIn(4)
 	g.Job.Table = !g.Job.Files
+	g.acting = g.Job.Hasty && g.oneIn(2)
 	rounds := pick(g, 2, 3, 3, 4)
 	g.Rounds, g.straggling = make([]job.Round, rounds), make([]bool, rounds)
 	for i := 1; i < rounds; i++ {
@@ -88,7 +113,16 @@ func (g *generator) extend(last string, kinds ...job.Kind) string {
 	return last
 }
 
+// countWindow asks link for a window by count.
+const countWindow job.Kind = "countWindow"
+
 func (g *generator) link(kind job.Kind, last string) string {
+	if kind == countWindow {
+		return g.add(job.Node{
+			Kind: job.Window, In: []string{last}, Observed: true,
+			Count: pick[int64](g, 2, 3), Slide: pick[int64](g, 0, 0, 1), Aggregate: pick(g, "count", "own", "ordered"),
+		})
+	}
 	if kind == job.AsOfJoin && g.oneIn(2) {
 		rows := g.link(job.Window, g.source(""))
 		if g.oneIn(2) {
@@ -104,6 +138,9 @@ func (g *generator) link(kind job.Kind, last string) string {
 	n.Observed = true
 	if kind == job.Window && g.oneIn(4) {
 		n.Early = 40
+	}
+	if g.acting {
+		n.Early, n.Lateness = 0, 0
 	}
 	if kind == job.WindowJoin && n.Slide > 0 { // a pair in two windows would be two results with one key in the table
 		n.Observed = false

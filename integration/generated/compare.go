@@ -11,7 +11,7 @@ import (
 
 // compareLines returns how the results of a job differ from those of the reference. got is in the order of the sink.
 func compareLines(j job.Job, want, got []string) []string {
-	if j.Hasty && !j.Table && !j.Files {
+	if j.RevisesInTopic() {
 		want, got = lastResults(j, want), lastResults(j, got)
 	}
 	return differences(want, got)
@@ -38,7 +38,7 @@ func differences(want, got []string) []string {
 }
 
 // lastResults returns what a reader of revisions in Kafka ends up with: the last result of each window, without the sessions that a
-// revision has replaced.
+// revision has replaced. Of a distinct it keeps only the keys, since the pace decides which copy comes first.
 func lastResults(j job.Job, lines []string) []string {
 	var others []string
 	last := map[string]string{}
@@ -48,7 +48,11 @@ func lastResults(j job.Job, lines []string) []string {
 			others = append(others, line)
 			continue
 		}
-		if n := j.Node(words[0]); n == nil || n.Kind != job.Window || n.Count > 0 {
+		n := j.Node(words[0])
+		if n != nil && n.Kind == job.Distinct {
+			line = words[0] + " " + words[1]
+		}
+		if n == nil || n.Kind != job.Window || n.Count > 0 {
 			others = append(others, line)
 			continue
 		}
@@ -78,17 +82,24 @@ func depth(j job.Job, n job.Node) (most int) {
 
 // Traits names what a case uses, for choosing cases and for counting what a run has covered.
 func Traits(c job.Case) []string {
-	has := map[string]bool{"strict": c.Job.Strict, "files": c.Job.Files, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1, "table": c.Job.Table}
+	has := map[string]bool{
+		"strict": c.Job.Strict, "files": c.Job.Files, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1, "table": c.Job.Table,
+		fmt.Sprint("version-", c.Job.Version): c.Job.Version > 0, "no-shortcuts": c.Job.NoShortcuts, "small-copy": c.Job.WorkingCopy > 0,
+		"small-state": c.Job.StateLimit > 0, "few-key-groups": c.Job.KeyGroups > 0, "large-values": c.Job.Padding > 0,
+	}
 	if in, err := inspect(c); err == nil {
 		has["stragglers"] = in.stragglers
 		has["newcomers"] = in.newcomers && c.Job.Hasty
 	}
 	for _, n := range c.Job.Nodes {
 		has[string(n.Kind)] = true
+		held := n.Irreversible() && c.Job.Changes(n.In[0])
 		for trait, applies := range map[string]bool{
 			"sessions": n.Gap > 0, "sliding": n.Size > 0 && n.Slide > 0, "by-count": n.Count > 0, "lateness": n.Lateness > 0,
 			"late-output": n.LateOutput, "early": n.Early > 0, "left": n.Left, "results-as-rows": joinsResults(c.Job, n),
 			"two-deep": depth(c.Job, n) >= 2, "three-deep": depth(c.Job, n) >= 3,
+			"top": n.Aggregate == "top", "distinct-to-topic": n.Kind == job.Distinct && n.Observed && c.Job.RevisesInTopic(),
+			"held": held, "held-" + string(n.Kind): held, "timers-after-final": n.HasOwnTimers() && c.Job.Hasty && c.Job.Node(n.In[0]).Kind == job.Final,
 			"failures": n.Fails > 0, "own-policy": n.Policy != "", string(c.Job.PolicyOf(n)): n.Fails > 0,
 		} {
 			has[trait] = has[trait] || applies

@@ -18,7 +18,9 @@ func Generate(seed uint64, history bool) job.Case {
 	}
 	for {
 		if g.attempt() {
-			return withFiles(g.Case, seed)
+			g.Case = withFiles(g.Case, seed)
+			g.vary()
+			return g.Case
 		}
 	}
 }
@@ -32,6 +34,8 @@ type generator struct {
 	straggling []bool
 	// sparse makes sources write few records in a round, no two alike, and lets partitions sit rounds out.
 	sparse bool
+	// acting gives a chain more functions with state, and neither lateness nor early results, which would pass their holds.
+	acting bool
 }
 
 func pick[T any](g *generator, of ...T) T { return of[g.IntN(len(of))] }
@@ -182,7 +186,8 @@ func (g *generator) input() string {
 func (g *generator) node() {
 	kind := pick(g,
 		job.Map, job.Map, job.Filter, job.Split, job.Rekey, job.Rebalance, job.Union, job.Running, job.Timers, job.Timers, job.Timeout, job.Timeout, job.Timeout,
-		job.Window, job.Window, job.Window, job.Window, job.Window, job.WindowJoin, job.IntervalJoin, job.IntervalJoin, job.TableJoin, job.AsOfJoin)
+		job.Window, job.Window, job.Window, job.Window, job.Window, job.WindowJoin, job.IntervalJoin, job.IntervalJoin, job.TableJoin, job.AsOfJoin,
+		job.Lag, job.Async, job.Final, job.Distinct, job.Distinct)
 	n := g.nodeOf(kind, g.input(), pick(g, g.Job.Nodes...).ID)
 	n.Observed = true
 	n.Replaces = g.Job.Hasty && n.Kind == job.Window && n.Gap > 0
@@ -197,6 +202,13 @@ func (g *generator) nodeOf(kind job.Kind, input, other string) job.Node {
 		n.By = 1 + g.Int64N(9)
 	case job.Filter, job.Rekey:
 		n.By = pick[int64](g, 2, 3, 5)
+	case job.Async:
+		n.By = pick[int64](g, 1, 2, 100)
+	case job.Distinct:
+		n.Size = pick[int64](g, 50, 100, 300, wholeCase)
+		if g.Job.RevisesInTopic() {
+			n.Size = wholeCase
+		}
 	case job.Union:
 		n.In = append(n.In, other)
 	case job.Timeout:
@@ -204,7 +216,7 @@ func (g *generator) nodeOf(kind job.Kind, input, other string) job.Node {
 	case job.Timers:
 		n.Size = pick[int64](g, 50, 200, 600)
 	case job.Window:
-		n.Aggregate = pick(g, "count", "count", "sum", "min", "max", "nullable", "reduce", "own", "named", "kept", "ordered", "ordered")
+		n.Aggregate = pick(g, "count", "count", "sum", "min", "max", "nullable", "reduce", "own", "named", "kept", "ordered", "ordered", "top", "top")
 		if g.oneIn(6) {
 			n.Count, n.Slide = pick[int64](g, 1, 2, 3, 4), pick[int64](g, 0, 0, 1, 2, 5)
 			break

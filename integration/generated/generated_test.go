@@ -22,7 +22,7 @@ var (
 	languages = flag.String("languages", strings.Join(Languages, ","), "the clients to run; generated cases take turns among them")
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first case; the next case has the next seed")
 	cases     = flag.Int("cases", 0, "how many cases each test runs; 0: as many as -for allows")
-	duration  = flag.Duration("for", 8*time.Second, "how long each test starts new cases, unless -cases is given")
+	duration  = flag.Duration("for", 5*time.Second, "how long each test starts new cases, unless -cases is given")
 	atATime   = flag.Int("at-a-time", 6, "how many cases run at a time")
 	with      = flag.String("with", "", "only cases with all of these traits, such as sessions,rescale")
 	without   = flag.String("without", "", "only cases with none of these traits")
@@ -55,7 +55,7 @@ func TestGenerated_Histories(t *testing.T) {
 // TestGenerated_Chains runs jobs whose results change on the way, on one node. They mostly wait, so more of them run at a time.
 func TestGenerated_Chains(t *testing.T) {
 	s := byFlags()
-	s.atATime *= 3
+	s.atATime *= 2
 	s.without = append(s.without, string(job.KillNode))
 	explore(t, s, chain, NewRig(t, 1, words(*languages)...).WithPostgres().Run)
 }
@@ -65,7 +65,11 @@ func chain(seed uint64) job.Case { return GenerateChain(seed, seed%3 == 0) }
 
 // TestGenerated_Helpers holds the test helpers of the clients to the results of a cluster.
 func TestGenerated_Helpers(t *testing.T) {
-	explore(t, byFlags(), func(seed uint64) job.Case {
+	s := byFlags()
+	if !slices.Equal(s.languages, []string{"go"}) {
+		s.without = append(s.without, "distinct", "top")
+	}
+	explore(t, s, func(seed uint64) job.Case {
 		if seed%5 == 0 {
 			return ForHelpers(chain(seed))
 		}

@@ -1,6 +1,7 @@
 package generated
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -19,6 +20,8 @@ func ForHelpers(c job.Case) job.Case {
 			n.Fails, n.Once, n.Policy, n.Delay = 0, false, "", 0
 		}
 		c.Job.Latest = false
+		c.Job.Version, c.Job.WorkingCopy, c.Job.StateLimit, c.Job.KeyGroups, c.Job.Padding = 0, 0, 0, 0, 0
+		c.Job.NoShortcuts = false
 		for i, round := range c.Rounds {
 			c.Rounds[i] = job.Round{Records: round.Records}
 			if round.Event != "" {
@@ -29,12 +32,19 @@ func ForHelpers(c job.Case) job.Case {
 }
 
 // RunHelper runs a case of ForHelpers with the test helper of a client, and returns how the results differ from the reference.
+// Only the helper of Go has distinct and top, so the others pass such a case without running it.
 func (r *Rig) RunHelper(c job.Case, language string) []string {
+	if language != "go" && slices.ContainsFunc(c.Job.Nodes, builtIntoNodes) {
+		return nil
+	}
 	want, err := reference.RunWithOneClock(c)
+	if errors.Is(err, reference.ErrUnsuitable) { // with the one clock of a helper, it has no single outcome
+		return nil
+	}
 	if err != nil {
 		return []string{err.Error()}
 	}
-	p, err := r.sharedInterpreter(language)
+	p, err := r.deployments[0]().sharedInterpreter(language)
 	if err != nil {
 		return []string{err.Error()}
 	}

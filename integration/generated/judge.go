@@ -27,7 +27,7 @@ func (x *run) judge() []string {
 	for _, r := range results {
 		lines = append(lines, string(r.Value))
 	}
-	problems := slices.Concat(x.compareResults(rows, lines), x.judgeLetters(letters), x.judgeTotals(d.GetTotals()))
+	problems := slices.Concat(x.compareResults(rows, lines), x.judgeLetters(letters), x.judgeTotals(d.GetTotals()), x.violations)
 	if len(problems) > 0 {
 		problems = append(problems, x.condition()[min(2, len(x.condition())):])
 	}
@@ -118,6 +118,9 @@ func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals) (problems []strin
 		expect("records written", of["out"].GetRecordsOut(), int64(len(x.want.Lines)))
 	}
 	for _, n := range x.Job.Nodes {
+		if n.Kind == job.Distinct && n.Observed && x.Job.RevisesInTopic() {
+			continue // an earlier copy is late if the clock has emitted a later one
+		}
 		expect("late records at "+n.ID, of[n.ID].GetLate(), x.want.Late[n.ID])
 		expect("records in the late output of "+n.ID, of[n.ID].GetLateEmitted(), x.want.LateEmitted[n.ID])
 		if n.Kind == job.Source {

@@ -42,6 +42,12 @@ type stream struct {
 	alone bool
 	// delayed: a window before it keeps results open for its lateness.
 	delayed bool
+	// lagging: its data time lags, because of lateness or sessions before it.
+	lagging bool
+	// requested: it can have early results or results within a lateness, which an implicit hold lets pass.
+	requested bool
+	// held: a hold before it makes the timers of functions wait for data time.
+	held bool
 }
 
 // inspection is what the rules need to know of a whole case.
@@ -70,8 +76,11 @@ func inspect(c job.Case) (*inspection, error) {
 	if len(c.Rounds) == 0 || len(c.Job.Nodes) == 0 {
 		return nil, errors.New("a case needs a node and a round")
 	}
-	if c.Job.Table && c.Job.Files || c.Job.Latest && !c.Job.Table || c.Job.Hasty && c.Job.Strict {
+	if c.Job.Table && c.Job.Files || c.Job.Latest && !c.Job.Table || c.Job.Hasty && c.Job.Strict || c.Job.Padding > 0 && c.Job.Backend == "memory" {
 		return nil, errors.New("its settings contradict each other")
+	}
+	if c.Job.Version != 0 && !slices.Contains(olderVersions, c.Job.Version) {
+		return nil, fmt.Errorf("its cluster version must be 0 or one of %v, got %d", olderVersions, c.Job.Version)
 	}
 	type partition struct {
 		source string
@@ -121,14 +130,19 @@ func inspect(c job.Case) (*inspection, error) {
 
 // joinsResults reports whether a node is an as-of join whose rows are the results of a window, or some of them.
 func joinsResults(j job.Job, n job.Node) bool {
-	if n.Kind != job.AsOfJoin {
-		return false
-	}
-	rows := j.Node(n.In[1])
+	return n.Kind == job.AsOfJoin && windowOfRows(j, n) != nil
+}
+
+// windowOfRows returns the window whose results are the rows of a join, or nil.
+func windowOfRows(j job.Job, join job.Node) *job.Node {
+	rows := j.Node(join.In[1])
 	if rows != nil && rows.Kind == job.Filter {
 		rows = j.Node(rows.In[0])
 	}
-	return rows != nil && rows.Kind == job.Window
+	if rows == nil || rows.Kind != job.Window {
+		return nil
+	}
+	return rows
 }
 
 // tableChanges reports whether a join with the newest row gets rows after the first round.
@@ -159,15 +173,30 @@ func (in *inspection) checkNode(n job.Node, streams map[string]stream) (stream, 
 		if !known {
 			return from, fmt.Errorf("its input %s does not come before it", id)
 		}
-		from = stream{ordered: s.ordered && len(n.In) == 1, timed: s.timed && from.timed, alone: s.alone, delayed: s.delayed || from.delayed}
+		from = stream{
+			ordered: s.ordered && len(n.In) == 1, timed: s.timed && from.timed, alone: s.alone, delayed: s.delayed || from.delayed,
+			lagging: s.lagging || from.lagging, requested: s.requested || from.requested, held: s.held || from.held,
+		}
 	}
-	if err := errors.Join(in.checkInput(n, from), in.checkFailures(n, from), in.checkRevisions(n, from)); err != nil {
-		return from, err
-	}
+	from.held = from.held || in.Job.Holds(n)
+	return in.output(n, from), errors.Join(
+		in.checkInput(n, from), in.checkFailures(n, from), in.checkRevisions(n, from), in.checkHolds(n, from), in.checkVersion(n))
+}
+
+// output returns what is certain about the items that a node emits.
+func (in *inspection) output(n job.Node, from stream) stream {
 	out := from
 	switch n.Kind {
-	case job.Split, job.Running, job.Final:
+	case job.Split, job.Running, job.Lag:
 		out.alone = false
+	case job.Tally:
+		out.alone = false
+		out.timed = from.timed && from.ordered
+	case job.Final, job.Async:
+		out.alone = false
+		out.ordered = from.ordered && !in.Job.MayBeProvisional(n.In[0]) // their provisional values wait in the subtask of their origin
+	case job.Distinct:
+		out = stream{ordered: true, timed: true}
 	case job.Rekey, job.Rebalance:
 		out.ordered = false
 	case job.Union:
@@ -177,13 +206,17 @@ func (in *inspection) checkNode(n job.Node, streams map[string]stream) (stream, 
 		out = stream{timed: !in.stragglers}
 	case job.Window:
 		// Without a table the reference has each result that a straggler causes, but a window or a join after it takes only the last.
-		out = stream{timed: n.Count == 0 && (in.Job.Table || n.Lateness == 0 || !in.stragglers), alone: true}
+		out = stream{timed: n.Count == 0 && (in.Job.Table || n.Lateness == 0 || !in.stragglers), alone: n.Aggregate != "top"}
+		out.ordered = n.Count == 0 && !in.stragglers
 	case job.WindowJoin, job.IntervalJoin, job.TableJoin, job.AsOfJoin:
 		out = stream{timed: from.timed && (n.Kind != job.IntervalJoin || !n.Left || !in.stragglers), alone: true}
 	}
 	out.delayed = from.delayed || n.Lateness > 0
+	out.lagging = from.lagging || n.Lateness+n.Gap > 0
+	out.requested = from.requested && n.Kind != job.Final || n.Lateness+n.Early > 0
+	out.held = from.held
 	out.alone = out.alone && !n.Observed && in.readers[n.ID] == 1
-	return out, nil
+	return out
 }
 
 func (in *inspection) checkInput(n job.Node, from stream) error {
@@ -196,9 +229,15 @@ func (in *inspection) checkInput(n job.Node, from stream) error {
 		return errors.New("the timestamps of its input are not certain")
 	case n.Kind == job.Timeout && (in.Job.Strict || in.stragglers || !from.ordered):
 		return errors.New("only in default time do records wait for timers, and only those that are in order and in time")
+	case n.Kind == job.Distinct && in.stragglers:
+		return errors.New("the reference has no rule for stragglers at a distinct")
+	case n.Aggregate == "top" && (n.Count > 0 || n.LateOutput || n.Replaces):
+		return errors.New("top has no count windows and no late output, and names no replaced sessions")
+	case joinsResults(in.Job, n) && windowOfRows(in.Job, n).Aggregate == "top":
+		return errors.New("the ranks of a window are rows of one key and time")
 	case from.ordered:
 		return nil
-	case n.Kind == job.Running || n.Count > 0 || n.Aggregate == "ordered":
+	case n.Kind == job.Running || n.Kind == job.Lag || n.Count > 0 && n.Aggregate != "count" || n.Aggregate == "ordered":
 		return errors.New("its results depend on the order of its input")
 	case in.stragglers && (n.Lateness > 0 || n.Gap > 0):
 		return errors.New("its results depend on the order of stragglers")
@@ -215,47 +254,16 @@ func (in *inspection) checkFailures(n job.Node, from stream) error {
 		if n.Policy != "" || n.Once {
 			return errors.New("only nodes that fail have a policy")
 		}
-	case slices.Contains([]job.Kind{job.Filter, job.Split, job.Rekey, job.Rebalance, job.Union, job.Final}, n.Kind):
+	case slices.Contains([]job.Kind{job.Filter, job.Split, job.Rekey, job.Rebalance, job.Union, job.Final, job.Distinct, job.Async}, n.Kind), n.Aggregate == "top":
 		return errors.New("nodes of its kind do not fail")
 	case n.Once != (policy == job.Fail || policy == job.Retry):
 		return errors.New("what is tried again must fail once, and what is passed over must fail always")
 	case policy == job.Fail && in.Job.Guarantee != "exactly-once":
 		return errors.New("a restart repeats output")
-	case !n.Once && (n.Kind == job.Map || n.Kind == job.Running || n.Kind == job.Timeout) && !from.alone:
+	case !n.Once && slices.Contains([]job.Kind{job.Map, job.Running, job.Lag, job.Tally, job.Timeout}, n.Kind) && !from.alone:
 		return errors.New("what is undone with its failure depends on the chains")
 	case !n.Once && n.Kind == job.Timers && in.stragglers:
 		return errors.New("how often a timer for the past fails depends on the batches")
-	}
-	return nil
-}
-
-// checkRevisions keeps provisional results from what cannot take them back.
-func (in *inspection) checkRevisions(n job.Node, from stream) error {
-	j := &in.Job
-	takesProvisional := slices.ContainsFunc(n.In, j.Provisional)
-	switch {
-	case n.Early > 0 && (!j.Table || n.Count > 0):
-		return errors.New("how many early results there are depends on pace")
-	case n.Replaces != (j.Hasty && !j.Table && !j.Files && n.Kind == job.Window && n.Gap > 0):
-		return errors.New("sessions name those that they replace if Kafka gets their revisions, and only then")
-	case from.delayed && len(n.In) > 1 && in.stragglers:
-		return errors.New("it is left open whether the lateness of one input makes room for stragglers of the other")
-	case !j.Provisional(n.ID):
-		return nil
-	case n.HasOwnTimers():
-		return errors.New("timers that have fired stay fired")
-	case n.Kind == job.TableJoin && in.tableChanges(n):
-		return errors.New("which row a result meets depends on when the result is emitted")
-	case n.Fails > 0 && !n.Once:
-		return errors.New("how often it fails depends on how often results change")
-	case j.Table:
-		return nil
-	case n.Lateness > 0:
-		return errors.New("a sink that appends gets each result within the lateness")
-	case j.Files:
-		return nil
-	case takesProvisional || n.Kind != job.Window && (n.Kind != job.IntervalJoin || n.Left):
-		return errors.New("a topic gets no withdrawals, so it shows only the last result of a window, and pairs that stay")
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 // run is one case on its way.
 type run struct {
 	*Rig
+	*deployment
 	job.Case
 	language string
 	want     reference.Outcome
@@ -26,6 +27,8 @@ type run struct {
 	// written counts the records of each partition, by topic.
 	written  map[string][]int64
 	progress progress
+	// violations are the messages of the invariants that the job has broken.
+	violations []string
 
 	// own is the process of a case with a history, and ended gets the end of its job.
 	own   *interpreter
@@ -38,14 +41,17 @@ func (r *Rig) Run(c job.Case, language string) (problems []string) {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	x := &run{Rig: r, Case: c, language: language, want: want, written: map[string][]int64{}}
+	x := &run{Rig: r, deployment: r.deployments[c.Job.Version](), Case: c, language: language, want: want, written: map[string][]int64{}}
 	x.request = job.Request{Name: r.name(language), Job: c.Job, Brokers: r.brokers(), Ends: map[string][]int64{}}
+	if c.Job.NoShortcuts {
+		x.request.Name += noShortcuts
+	}
 	defer x.cleanUp()
 	if err := x.play(); err != nil {
 		return []string{fmt.Sprint(err, x.condition())}
 	}
 	if x.own != nil {
-		r.giveBack(language, x.own)
+		x.giveBack(language, x.own)
 		x.own = nil
 	}
 	return x.judge()
@@ -197,9 +203,10 @@ func (x *run) write(records []job.Record) error {
 }
 
 // startProgram gives the job to the shared interpreter, or to a process of its own if the case kills or replaces its program.
+// So it does with a hasty job in Python, where the threads of several such jobs would starve each other of the interpreter's lock.
 func (x *run) startProgram() (err error) {
 	var p *interpreter
-	if slices.ContainsFunc(x.Rounds, func(r job.Round) bool {
+	if x.language == "python" && x.Job.Hasty || slices.ContainsFunc(x.Rounds, func(r job.Round) bool {
 		return slices.Contains([]job.Event{job.Kill, job.Down, job.Release, job.Change}, r.Event)
 	}) {
 		p, err = x.borrow(x.language)
@@ -296,6 +303,7 @@ func (x *run) describe(node int) (d *holdfastv1.JobDescription, err error) {
 		d = answer.GetJob()
 		return err
 	})
+	x.recordViolations(d)
 	return d, err
 }
 

@@ -120,6 +120,12 @@ func simplerHistory(c job.Case) iter.Seq[job.Case] {
 func simplerSettings(c job.Case) iter.Seq[job.Case] {
 	changes := []func(*job.Case){
 		func(c *job.Case) { c.Job.Parallelism = 1 },
+		func(c *job.Case) { c.Job.Version = 0 },
+		func(c *job.Case) { c.Job.NoShortcuts = false },
+		func(c *job.Case) { c.Job.WorkingCopy = 0 },
+		func(c *job.Case) { c.Job.StateLimit = 0 },
+		func(c *job.Case) { c.Job.KeyGroups = 0 },
+		func(c *job.Case) { c.Job.Padding = 0 },
 		func(c *job.Case) { c.Job.Backend = "memory" },
 		func(c *job.Case) { c.Job.Guarantee = "none" },
 		func(c *job.Case) { c.Job.Strict = false },

@@ -24,6 +24,10 @@ const (
 	Union        Kind = "union"
 	Final        Kind = "final"
 	Running      Kind = "running"
+	Lag          Kind = "lag"
+	Tally        Kind = "tally"
+	Async        Kind = "async"
+	Distinct     Kind = "distinct"
 	Timers       Kind = "timers"
 	Timeout      Kind = "timeout"
 	Window       Kind = "window"
@@ -55,11 +59,13 @@ type Node struct {
 	// Partitions and Disorder are those of a source.
 	Partitions int   `json:"partitions,omitempty"`
 	Disorder   int64 `json:"disorder,omitempty"`
-	// By is what a map adds, and what a filter or a rekey divides by. Delay is how long a map takes for each item.
+	// By is what a map adds, and what a filter or a rekey divides by, and the capacity of an asynchronous call. Delay is how long a
+	// map takes for each item.
 	By    int64 `json:"by,omitempty"`
 	Delay int64 `json:"delay,omitempty"`
 
-	// Size, Slide and Offset describe windows of time, Gap sessions, and Count with Slide windows by count.
+	// Size, Slide and Offset describe windows of time, Gap sessions, and Count with Slide windows by count. Size is also the time to live
+	// of a distinct.
 	Size       int64  `json:"size,omitempty"`
 	Slide      int64  `json:"slide,omitempty"`
 	Offset     int64  `json:"offset,omitempty"`
@@ -90,11 +96,19 @@ type Node struct {
 
 // Timed reports whether the node's results depend on event time.
 func (n Node) Timed() bool {
-	return n.HasOwnTimers() || n.Kind == Window && n.Count == 0 || n.Kind == WindowJoin || n.Kind == IntervalJoin || n.Kind == AsOfJoin
+	return n.HasOwnTimers() || n.Kind == Window && n.Count == 0 || slices.Contains([]Kind{WindowJoin, IntervalJoin, AsOfJoin, Distinct}, n.Kind)
 }
 
 // HasOwnTimers reports whether the node is a function that sets timers.
 func (n Node) HasOwnTimers() bool { return n.Kind == Timers || n.Kind == Timeout }
+
+// Irreversible reports whether the node cannot take a value back, so that provisional values are held before it.
+func (n Node) Irreversible() bool {
+	return n.HasOwnTimers() || n.Count > 0 || slices.Contains([]Kind{Running, Lag, Tally, Async}, n.Kind)
+}
+
+// Ranks is the number of results of a window with the aggregate "top".
+const Ranks = 2
 
 // Job is a graph of nodes, each after its inputs, and the settings of its program.
 type Job struct {
@@ -111,7 +125,26 @@ type Job struct {
 	// Table makes the job upsert its results into PostgreSQL. The key of a row is its node, key and tag, or with Latest its node and key.
 	Table  bool `json:"table,omitempty"`
 	Latest bool `json:"latest,omitempty"`
+
+	// Version is the cluster version, or 0 for the newest.
+	Version int `json:"version,omitempty"`
+	// NoShortcuts turns the speed shortcuts of the engines off.
+	NoShortcuts bool `json:"noShortcuts,omitempty"`
+	// WorkingCopy and StateLimit are state.working-copy.size and state.memory.max-size in bytes, and KeyGroups is the max parallelism.
+	// 0 selects the default.
+	WorkingCopy int `json:"workingCopy,omitempty"`
+	StateLimit  int `json:"stateLimit,omitempty"`
+	KeyGroups   int `json:"keyGroups,omitempty"`
+	// Padding is the number of underscores that sources append to each tag, so that lists and maps outgrow the fixed limit of one value.
+	// Results are written without them.
+	Padding int `json:"padding,omitempty"`
 }
+
+// Withdraws reports whether the job's cluster withdraws results. Up to version 10 it has the behaviour of 0.2.0.
+func (j *Job) Withdraws() bool { return j.Version == 0 || j.Version > 10 }
+
+// RevisesInTopic reports whether the clock can cause results that go straight to a topic.
+func (j *Job) RevisesInTopic() bool { return j.Hasty && !j.Table && !j.Files }
 
 // Node returns the node with an id, or nil.
 func (j *Job) Node(id string) *Node {
@@ -137,10 +170,34 @@ func (j *Job) Revises(n Node) bool {
 	return j.Hasty && n.Timed() || j.Table && n.Lateness+n.Early > 0
 }
 
-// Provisional reports whether results of a node can change after they were emitted.
+// Provisional reports whether results of a node, or of a node before it, can change after they were emitted.
 func (j *Job) Provisional(id string) bool {
 	n := j.Node(id)
 	return j.Revises(*n) || slices.ContainsFunc(n.In, j.Provisional)
+}
+
+// MayBeProvisional reports whether a node's own output could be provisional, whatever the job's settings and its input.
+func (j *Job) MayBeProvisional(id string) bool {
+	n := j.Node(id)
+	switch n.Kind {
+	case Window, WindowJoin, AsOfJoin, Distinct:
+		return n.Count == 0
+	case IntervalJoin:
+		return n.Left || slices.ContainsFunc(n.In, j.MayBeProvisional)
+	case TableJoin:
+		return j.MayBeProvisional(n.In[0])
+	case Map, Filter, Split, Rekey, Rebalance, Union:
+		return slices.ContainsFunc(n.In, j.MayBeProvisional)
+	}
+	return false
+}
+
+// Changes reports whether a reader of a node can get several versions of a result.
+func (j *Job) Changes(id string) bool { return j.Provisional(id) && j.MayBeProvisional(id) }
+
+// Holds reports whether a node is a final(), or has an implicit hold before it that waits.
+func (j *Job) Holds(n Node) bool {
+	return n.Kind == Final || n.Irreversible() && j.Withdraws() && !j.Strict && j.MayBeProvisional(n.In[0])
 }
 
 // With returns the job with a node in the place of the one that has its id.

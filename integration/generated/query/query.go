@@ -17,7 +17,7 @@ var ErrNotBatch = errors.New("no batch query has its results")
 // Of returns the query of a case without stragglers. It has one column, with a row "NODE KEY TAG N" for each result.
 //
 // Each node is a table with the columns key, tag, n and time. Until the first window or join of time, an item also has its place in the
-// input, seq, and its round.
+// input, seq, and its round. The seq of a window's result, or of a distinct item, follows its time.
 func Of(c job.Case) (string, error) {
 	q := writer{Case: c}
 	tables := []string{"records(source, key, n, time, seq, round) AS (" + q.records() + ")"}
@@ -67,7 +67,7 @@ func (q writer) node(n job.Node) (string, error) {
 	switch n.Kind {
 	case job.Source:
 		return fmt.Sprintf("SELECT key, n::TEXT, n, time, seq, round FROM records WHERE source = '%s' AND key <> '' AND %s", n.ID, passes(n)), nil
-	case job.Map:
+	case job.Map, job.Async:
 		return fmt.Sprintf("SELECT key, tag, n + %s, time, seq, round FROM %s WHERE %s", by, in, passes(n)), nil
 	case job.Filter:
 		return fmt.Sprintf("FROM %s WHERE n %% %s <> 0", in, by), nil
@@ -81,6 +81,14 @@ func (q writer) node(n job.Node) (string, error) {
 		return fmt.Sprintf("FROM %s UNION ALL FROM %s", in, n.In[1]), nil
 	case job.Running:
 		return fmt.Sprintf("SELECT key, tag, (sum(n) OVER (PARTITION BY key ORDER BY seq) %% 1000)::BIGINT, time, seq, round FROM %s WHERE %s", in, passes(n)), nil
+	case job.Lag:
+		return fmt.Sprintf("SELECT key, tag, (31 * lag(n, 1, 0) OVER (PARTITION BY key ORDER BY seq) + n) %% 1000, time, seq, round FROM %s WHERE %s", in, passes(n)), nil
+	case job.Tally:
+		numbered := fmt.Sprintf("SELECT *, row_number() OVER (PARTITION BY key ORDER BY seq) AS place FROM %s WHERE %s", in, passes(n))
+		return fmt.Sprintf("SELECT key, '#' || place, place, time, seq, round FROM (%s)", numbered), nil
+	case job.Distinct:
+		first := fmt.Sprintf("coalesce(time - lag(time) OVER (PARTITION BY key ORDER BY time) >= %d, true)", n.Size)
+		return fmt.Sprintf("SELECT key, tag, n, time, time, NULL::BIGINT FROM %s QUALIFY %s", in, first), nil
 	case job.Timers:
 		if passes(n) != "true" {
 			return "", ErrNotBatch
@@ -153,6 +161,11 @@ func floor(time string, step int64) string {
 }
 
 func (q writer) window(n job.Node) string {
+	if n.Aggregate == "top" {
+		ranked := fmt.Sprintf("SELECT *, row_number() OVER (PARTITION BY key, opens ORDER BY n DESC) AS place FROM (%s)", inWindows(n, n.In[0]))
+		return fmt.Sprintf("SELECT key, opens || '..' || closes || '#' || place, n, closes - 1, %d * closes + place, NULL::BIGINT FROM (%s) WHERE place <= %[1]d",
+			job.Ranks, ranked)
+	}
 	order := "time, seq"
 	if q.Job.Strict || n.Count > 0 {
 		order = "seq"
@@ -163,8 +176,8 @@ func (q writer) window(n job.Node) string {
 		"ordered": "list_reduce(list(n ORDER BY " + order + "), lambda hash, next: (hash * 31 + next) % 1000003)",
 	}[n.Aggregate]
 	if n.Count == 0 {
-		return fmt.Sprintf("SELECT key, opens || '..' || closes, (%s)::BIGINT, closes - 1, %s FROM (%s) GROUP BY key, opens, closes",
-			aggregate, unplaced, inWindows(n, n.In[0]))
+		return fmt.Sprintf("SELECT key, opens || '..' || closes, (%s)::BIGINT, closes - 1, closes, NULL::BIGINT FROM (%s) GROUP BY key, opens, closes",
+			aggregate, inWindows(n, n.In[0]))
 	}
 	numbered := fmt.Sprintf("(SELECT *, row_number() OVER (PARTITION BY key ORDER BY seq) AS place FROM %s)", n.In[0])
 	return fmt.Sprintf(`SELECT key, '#', (%s)::BIGINT, max(time), max(seq), max(round)

@@ -65,26 +65,10 @@ func (o *operator) takeIntoInterval(s *state, it item, side int) {
 // waitForPartner returns how long after its time a left item is given up. That is the end of its interval. In strict time, and if
 // an input may be provisional, the item also waits for its own time.
 func (o *operator) waitForPartner() int64 {
-	if o.run.job.Strict || slices.ContainsFunc(o.In, o.run.mayBeProvisional) {
+	if o.run.job.Strict || slices.ContainsFunc(o.In, o.run.job.MayBeProvisional) {
 		return max(o.Upper, 0)
 	}
 	return o.Upper
-}
-
-// mayBeProvisional reports whether a node's results could be provisional, whatever the job's settings and its input.
-func (r *run) mayBeProvisional(id string) bool {
-	n := r.operators[id]
-	switch n.Kind {
-	case job.Window, job.WindowJoin, job.AsOfJoin:
-		return n.Count == 0
-	case job.IntervalJoin:
-		return n.Left || slices.ContainsFunc(n.In, r.mayBeProvisional)
-	case job.TableJoin:
-		return r.mayBeProvisional(n.In[0])
-	case job.Map, job.Filter, job.Split, job.Rekey, job.Rebalance, job.Union:
-		return slices.ContainsFunc(n.In, r.mayBeProvisional)
-	}
-	return false
 }
 
 func (o *operator) closeIntervals(s *state) {

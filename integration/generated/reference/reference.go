@@ -68,12 +68,14 @@ type operator struct {
 
 // state is what an operator keeps for a key.
 type state struct {
-	sum           int64
-	timers        map[int64][]item
-	decoys        map[int64]bool
-	timeouts      []item
-	newest        int64
-	windows       []*window
+	sum      int64
+	timers   map[int64][]item
+	decoys   map[int64]bool
+	timeouts []item
+	newest   int64
+	windows  []*window
+	// expiredEnd is the end of the newest session that has expired.
+	expiredEnd    int64
 	lefts, rights []*kept
 }
 
@@ -242,11 +244,11 @@ func (o *operator) read(records []job.Record) {
 func (o *operator) take(it item, side int) {
 	s := o.keys[it.key]
 	if s == nil {
-		s = &state{timers: map[int64][]item{}, decoys: map[int64]bool{}, newest: NoTime}
+		s = &state{timers: map[int64][]item{}, decoys: map[int64]bool{}, newest: NoTime, expiredEnd: NoTime}
 		o.keys[it.key] = s
 	}
 	switch o.Kind {
-	case job.Map:
+	case job.Map, job.Async:
 		if !o.fails(it.n) {
 			it.n += o.By
 			o.emit(it)
@@ -272,6 +274,18 @@ func (o *operator) take(it item, side int) {
 			it.n = s.sum
 			o.emit(it)
 		}
+	case job.Lag:
+		if !o.fails(it.n) {
+			o.emit(item{it.key, it.tag, (31*s.sum + it.n) % 1000, it.time})
+			s.sum = it.n
+		}
+	case job.Tally:
+		if !o.fails(it.n) {
+			s.sum++
+			o.emit(item{it.key, fmt.Sprint("#", s.sum), s.sum, it.time})
+		}
+	case job.Distinct:
+		s.lefts = append(s.lefts, &kept{item: it})
 	case job.Timers:
 		due := (floorDiv(it.time, o.Size) + 1) * o.Size
 		s.timers[due], s.decoys[due+1] = append(s.timers[due], it), true
@@ -309,6 +323,8 @@ func (o *operator) advance(watermark int64) {
 			o.closeIntervals(s)
 		case job.AsOfJoin:
 			o.joinAsOf(s)
+		case job.Distinct:
+			o.emitDistinct(s, before)
 		}
 	}
 }

@@ -29,20 +29,31 @@ type kept struct {
 func (o *operator) due(w *window) int64 { return w.end - 1 + o.delay() }
 
 // delay returns how long the node holds results back. A table keeps only the last result of a window, so in a job with a table each
-// window waits until it is given up and emits one result, and the nodes after it wait too.
+// window waits until it is given up and emits one result, and the nodes after it wait too. So it is in a hasty job.
 func (o *operator) delay() int64 {
 	switch {
-	case !o.run.job.Table:
+	case !o.run.job.Table && !o.run.job.Hasty:
 		return 0
-	case o.Gap > 0 && !o.run.job.Strict:
+	case o.guardsSessions():
 		return o.Lateness + 1
 	}
 	return o.Lateness
 }
 
+// guardsSessions reports whether the node has sessions that never touch or overlap. In strict time, and without withdrawals, they may.
+func (o *operator) guardsSessions() bool {
+	return o.Gap > 0 && !o.run.job.Strict && o.run.job.Withdraws()
+}
+
+// missesSession reports whether an item is late because it may belong to a session that has expired.
+func (o *operator) missesSession(s *state, time int64) bool {
+	inside := slices.ContainsFunc(s.windows, func(w *window) bool { return w.start <= time && time <= w.end })
+	return time <= s.expiredEnd || o.givenUp(&window{start: time, end: time + o.Gap}) && !inside
+}
+
 // givenUp reports whether a window takes no more items. In default time a session waits for the item that may come at its very end.
 func (o *operator) givenUp(w *window) bool {
-	if o.Gap > 0 && !o.run.job.Strict {
+	if o.guardsSessions() {
 		return w.end+o.Lateness <= o.watermark
 	}
 	return w.end-1+o.Lateness <= o.watermark
@@ -56,6 +67,10 @@ func (o *operator) takeIntoWindows(s *state, it item, side int) {
 		if s.sum%cmp.Or(o.Slide, o.Count) == 0 {
 			o.result(it.key, "#", s.lefts[max(0, s.sum-o.Count):], it.time)
 		}
+		return
+	}
+	if o.guardsSessions() && o.missesSession(s, it.time) {
+		o.late(it)
 		return
 	}
 	var windows []*window
@@ -112,9 +127,12 @@ func (o *operator) session(s *state, time int64) *window {
 		}
 		// An item at the very end of a session joins it, unless strict time has stopped just before that item.
 		for _, v := range w.values {
-			if later := max(v.time, time); later-min(v.time, time) == o.Gap && o.run.job.Strict && (o.delayed || o.run.possible[later-1]) {
+			if later := max(v.time, time); later-min(v.time, time) == o.Gap && !o.guardsSessions() && (o.delayed || o.run.possible[later-1]) {
 				o.run.unsuitable = fmt.Sprintf("a session of %s may or may not be closed at %d", o.ID, later)
 			}
+		}
+		if o.Lateness == 0 && o.due(w) <= o.watermark && slices.ContainsFunc(o.run.job.Nodes, func(n job.Node) bool { return slices.Contains(n.In, o.ID) }) {
+			o.run.unsuitable = "a reader of " + o.ID + " gets a session that changes in its last millisecond"
 		}
 		merged.start, merged.end = min(merged.start, w.start), max(merged.end, w.end)
 		merged.values = append(merged.values, w.values...)
@@ -124,7 +142,11 @@ func (o *operator) session(s *state, time int64) *window {
 }
 
 func (o *operator) closeWindows(key string, s *state, before int64) {
+	slices.SortFunc(s.windows, func(a, b *window) int { return cmp.Compare(a.end, b.end) })
 	for _, w := range s.windows {
+		if o.givenUp(w) {
+			s.expiredEnd = max(s.expiredEnd, w.end)
+		}
 		if before < o.due(w) && o.due(w) <= o.watermark {
 			o.complete(key, w)
 		}
@@ -154,6 +176,13 @@ func (o *operator) result(key, tag string, values []*kept, time int64) {
 	var sum, squares, hash int64
 	for _, v := range values {
 		numbers, sum, squares, hash = append(numbers, v.n), sum+v.n, squares+v.n*v.n%1000, (hash*31+v.n)%1000003
+	}
+	if o.Aggregate == "top" {
+		slices.Sort(numbers)
+		for rank := 1; rank <= min(job.Ranks, len(numbers)); rank++ {
+			o.emit(item{key, fmt.Sprint(tag, "#", rank), numbers[len(numbers)-rank], time})
+		}
+		return
 	}
 	var odd int64
 	for _, n := range numbers {

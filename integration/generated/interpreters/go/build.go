@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -75,7 +76,9 @@ func (b *builder) guarded(n job.Node, s *stream) *stream {
 }
 
 func (b *builder) observe(id string, s *stream) {
-	b.lines = append(b.lines, apply(s, id+"-line", func(it item) (string, error) { return fmt.Sprint(id, " ", it.Key, " ", it.Tag, " ", it.N), nil }))
+	b.lines = append(b.lines, apply(s, id+"-line", func(it item) (string, error) {
+		return fmt.Sprint(id, " ", it.Key, " ", strings.ReplaceAll(it.Tag, "_", ""), " ", it.N), nil
+	}))
 }
 
 func apply[IN, OUT any](s holdfast.Stream[IN], uid string, f func(IN) (OUT, error)) *holdfast.DataStream[OUT] {
@@ -113,7 +116,7 @@ func (b *builder) node(n job.Node, in []*stream) *stream {
 				return item{}, nil
 			}
 			parsed, err := strconv.ParseInt(number, 10, 64)
-			return item{key, number, parsed}, errors.Join(err, check(parsed))
+			return item{key, number + strings.Repeat("_", b.job.Padding), parsed}, errors.Join(err, check(parsed))
 		})
 		return keep(b.guarded(n, items), n.ID+"-ticks", func(it item) bool { return it.Key != "" })
 	case job.Map:
@@ -139,8 +142,13 @@ func (b *builder) node(n job.Node, in []*stream) *stream {
 		return holdfast.Union(in[0], in[1])
 	case job.Final:
 		return holdfast.Final(in[0], n.ID)
-	case job.Running:
-		return b.guarded(n, holdfast.Map(byKey(in[0]), n.ID, &running{check: check}))
+	case job.Async:
+		call := func(_ context.Context, it item) (item, error) { return item{it.Key, it.Tag, it.N + n.By}, nil }
+		return holdfast.MapAsync(in[0], n.ID, call, holdfast.AsyncOptions{Capacity: int(n.By)})
+	case job.Distinct:
+		return holdfast.Distinct(byKey(in[0]), n.ID, ms(n.Size))
+	case job.Running, job.Lag, job.Tally:
+		return b.guarded(n, holdfast.Map(byKey(in[0]), n.ID, &running{kind: n.Kind, check: check}))
 	case job.Timeout:
 		return b.guarded(n, holdfast.Process(byKey(in[0]), n.ID, &timeout{check: check, size: n.Size}))
 	case job.Timers:
@@ -181,8 +189,9 @@ func join(n job.Node, in []*stream, check checker) *stream {
 	return holdfast.TableJoinAsOf(byKey(in[0]), rows, n.ID, how)
 }
 
-// running emits the sum of each key so far. It fails after it has changed its state.
+// running is the function of the kinds running, lag and tally. It fails after it has changed its state.
 type running struct {
+	kind  job.Kind
 	check checker
 	last  *holdfast.ValueState[item]
 }
@@ -197,8 +206,15 @@ func (r *running) Map(it item) (item, error) {
 	if err != nil {
 		return it, err
 	}
-	sum := item{it.Key, it.Tag, (last.N + it.N) % 1000}
-	return sum, errors.Join(r.last.Update(sum), r.check(it.N))
+	result := item{it.Key, it.Tag, (last.N + it.N) % 1000}
+	if r.kind == job.Tally {
+		result = item{it.Key, fmt.Sprint("#", last.N+1), last.N + 1}
+	}
+	stored := result
+	if r.kind == job.Lag {
+		stored, result.N = it, (31*last.N+it.N)%1000
+	}
+	return result, errors.Join(r.last.Update(stored), r.check(it.N))
 }
 
 // timeout emits the sum of a key's items once the key has been silent for a size. Each item moves its timer.

@@ -73,6 +73,10 @@ func (b *builder) window(n job.Node, in *stream, check checker) *stream {
 	}
 	number, same := func(it item) int64 { return it.N }, func(n int64) int64 { return n }
 	switch n.Aggregate {
+	case "top":
+		return apply(holdfast.Top(windowed, n.ID, job.Ranks, holdfast.Descending(number)), n.ID+"-result", func(r holdfast.Ranked[item]) (item, error) {
+			return item{r.Value.Key, fmt.Sprint(w.tag(r.Window, nil), "#", r.Rank), r.Value.N}, nil
+		})
 	case "count":
 		return results(w, holdfast.AggregateWindow(windowed, n.ID, holdfast.Count[item]()), same)
 	case "sum":

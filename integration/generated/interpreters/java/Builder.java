@@ -6,6 +6,7 @@ import io.holdfast.types.Types;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.*;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 
 /** Makes the operators of a job with the public API. */
@@ -38,7 +39,7 @@ final class Builder {
     }
 
     private void observe(String id, DataStream<Item> stream) {
-        DataStream<String> more = stream.map(item -> id + " " + item.key + " " + item.tag + " " + item.n);
+        DataStream<String> more = stream.map(item -> id + " " + item.key + " " + item.tag.replace("_", "") + " " + item.n);
         lines = lines == null ? more : lines.union(more);
     }
 
@@ -70,7 +71,10 @@ final class Builder {
             case "rekey" -> in.get(0).map(node::rekey);
             case "rebalance" -> in.get(0).rebalance().map(item -> item);
             case "final" -> in.get(0).finalResults().uid(node.id);
-            case "running" -> byKey(in.get(0)).map(new Running(node)).uid(node.id);
+            case "async" -> AsyncDataStream.<Item, Item>orderedWait(in.get(0), (item, result) -> result.complete(List.of(node.map(item))),
+                    1, TimeUnit.MINUTES, (int) node.by).uid(node.id);
+            case "distinct" -> byKey(in.get(0)).distinct(ms(node.size)).uid(node.id);
+            case "running", "lag", "tally" -> byKey(in.get(0)).map(new Running(node)).uid(node.id);
             case "timeout" -> byKey(in.get(0)).process(new Timeout(node)).uid(node.id);
             case "timers" -> byKey(in.get(0)).process(new Timers(node)).uid(node.id);
             case "window" -> window(node, byKey(in.get(0)));
@@ -95,6 +99,10 @@ final class Builder {
         WindowedStream<Item, String, TimeWindow> windowed = keyed.window(assigner(node)).allowedLateness(ms(node.lateness));
         if (node.early > 0) {
             windowed = windowed.earlyResults(ms(node.early));
+        }
+        if (node.aggregate.equals("top")) {
+            return windowed.top(Node.RANKS, SortOrder.<Item>descending(item -> item.n)).uid(node.id)
+                    .map(ranked -> new Item(ranked.value().key, Result.name(ranked.window()) + "#" + ranked.rank(), ranked.value().n));
         }
         if (!node.lateOutput) {
             return results(node, windowed).uid(node.id);
@@ -205,7 +213,7 @@ final class Builder {
         }
     }
 
-    /** Emits the sum of each key so far. It fails after it has changed its state. */
+    /** The function of the kinds running, lag and tally. It fails after it has changed its state. */
     static final class Running extends RichMapFunction<Item, Item> {
         private final Node node;
         private transient ValueState<Item> last;
@@ -222,10 +230,16 @@ final class Builder {
         @Override
         public Item map(Item item) throws Exception {
             long n = item.n;
-            item.n = (n + (last.value() == null ? 0 : last.value().n)) % 1000;
+            long before = last.value() == null ? 0 : last.value().n;
+            if (node.kind.equals("running")) {
+                item.n = (before + n) % 1000;
+            } else if (node.kind.equals("tally")) {
+                item.n = before + 1;
+                item.tag = "#" + item.n;
+            }
             last.update(item);
             node.check(n);
-            return item;
+            return node.kind.equals("lag") ? new Item(item.key, item.tag, (31 * before + n) % 1000) : item;
         }
     }
 

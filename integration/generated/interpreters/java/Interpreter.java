@@ -3,6 +3,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.holdfast.*;
 import io.holdfast.connectors.*;
+import io.holdfast.functions.Configuration;
 import io.holdfast.kafka.*;
 import io.holdfast.time.WatermarkStrategy;
 import java.io.*;
@@ -17,7 +18,7 @@ import java.util.*;
 public final class Interpreter {
     /** The types of integration/generated/job. */
     public record Job(List<Node> nodes, int parallelism, String backend, String guarantee, String policy, boolean strict, boolean hasty,
-            boolean table) {}
+            boolean table, int workingCopy, int stateLimit, int keyGroups, int padding) {}
 
     public record Step(@JsonProperty("do") String action, String source, String value, long time) {}
 
@@ -78,6 +79,14 @@ public final class Interpreter {
     private static void onCluster(Request request) throws Exception {
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
         env.setParallelism(request.job.parallelism).setStateBackend(request.job.backend);
+        if (request.job.keyGroups > 0) {
+            env.setMaxParallelism(request.job.keyGroups);
+        }
+        Map.of("state.working-copy.size", request.job.workingCopy, "state.memory.max-size", request.job.stateLimit).forEach((key, bytes) -> {
+            if (bytes > 0) {
+                env.configure(new Configuration().setString(key, bytes.toString()));
+            }
+        });
         if (request.job.strict) {
             env.enableStrictTime();
         }
@@ -121,7 +130,10 @@ public final class Interpreter {
 
     private static void serve(Request request) {
         var reply = JSON.createObjectNode().put("name", request.name);
-        request.job.nodes.forEach(node -> node.job = request.name);
+        for (Node node : request.job.nodes) {
+            node.job = request.name;
+            node.padding = request.job.padding;
+        }
         try {
             if (request.steps == null) {
                 onCluster(request);

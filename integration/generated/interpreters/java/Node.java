@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class Node implements Serializable {
     static final long ORIGIN = 1_700_000_040_000L;
     static final long TOMBSTONE = -1;
+    static final int RANKS = 2;
 
     /** The nodes that have failed in this process. Each subtask has a copy of its node, so a field would not do. */
     private static final Set<String> FAILED = ConcurrentHashMap.newKeySet();
@@ -16,6 +17,7 @@ public final class Node implements Serializable {
     public List<String> in = List.of();
     public boolean observed, lateOutput, replaces, left, once;
     public long disorder, by, delay, size, slide, offset, gap, count, lateness, early, lower, upper, fails;
+    int padding;
 
     void check(long n) {
         if (fails != 0 && n % fails == 0 && (!once || FAILED.add(job + " " + id))) {
@@ -27,7 +29,7 @@ public final class Node implements Serializable {
         String[] words = value.split(" ");
         if (words.length == 2) {
             check(Long.parseLong(words[1]));
-            out.collect(new Item(words[0], words[1], Long.parseLong(words[1])));
+            out.collect(new Item(words[0], words[1] + "_".repeat(padding), Long.parseLong(words[1])));
         }
     }
 

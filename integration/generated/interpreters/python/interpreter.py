@@ -22,6 +22,7 @@ from holdfast.testing import StreamTest
 
 ORIGIN = 1_700_000_040_000
 TOMBSTONE = -1
+RANKS = 2
 
 
 @dataclass
@@ -63,6 +64,7 @@ class Node:
     once: bool = False
     policy: str = ""
     failed: bool = False
+    padding: int = 0
 
     def check(self, n: int) -> None:
         if self.fails and n % self.fails == 0 and not (self.once and self.failed):
@@ -74,13 +76,16 @@ class Node:
             return Item("", "-", 0)
         key, n = value.split()
         self.check(int(n))
-        return Item(key, n, int(n))
+        return Item(key, n + "_" * self.padding, int(n))
 
     def map(self, item: Item) -> Item:
         time.sleep(self.delay / 1000)
         item.n += self.by
         self.check(item.n - self.by)
         return item
+
+    async def call(self, item: Item) -> Item:
+        return self.map(item)
 
     def rekey(self, item: Item) -> Item:
         item.tag = f"{item.key}:{item.tag}"
@@ -98,6 +103,11 @@ class Node:
             return Item(key, "#", n)
         windows = (window, *window.replaces) if self.replaces else (window,)
         return Item(key, "~".join(f"{w.start - ORIGIN}..{w.end - ORIGIN}" for w in windows), n)
+
+    def ranked(self, ranked: hf.Ranked[Item]) -> Item:
+        item = self.result(ranked.value.key, ranked.window, ranked.value.n)
+        item.tag += f"#{ranked.rank}"
+        return item
 
     def assigner(self) -> Any:
         if self.calendar:
@@ -143,18 +153,24 @@ def by_key(stream: hf.DataStream) -> hf.KeyedStream:
 
 
 class Running(hf.MapFunction):
-    """Emits the sum of each key so far. It fails after it has changed its state."""
+    """The function of the kinds running, lag and tally. It fails after it has changed its state."""
 
-    def __init__(self, check: Callable[[int], None]) -> None:
-        self.check = check
+    def __init__(self, kind: str, check: Callable[[int], None]) -> None:
+        self.kind, self.check = kind, check
 
     def open(self, ctx: hf.RuntimeContext) -> None:
         self.last = ctx.get_state(hf.ValueStateDescriptor("last", Item))
 
     def map(self, value: Item) -> Item:
         n, last = value.n, self.last.value()
-        value.n = (n + (last.n if last else 0)) % 1000
+        before = last.n if last else 0
+        if self.kind == "running":
+            value.n = (before + n) % 1000
+        elif self.kind == "tally":
+            value.tag, value.n = f"#{before + 1}", before + 1
         self.last.update(value)
+        if self.kind == "lag":
+            value = Item(value.key, value.tag, (31 * before + n) % 1000)
         self.check(n)
         return value
 
@@ -233,7 +249,7 @@ class Builder:
     """Makes the operators of a job with the public API."""
 
     def __init__(self, job: dict[str, Any], letters: hf.KafkaSink | None = None) -> None:
-        self.nodes = [Node(inputs=node.pop("in", []), **node) for node in job["nodes"]]
+        self.nodes = [Node(inputs=node.pop("in", []), padding=job.get("padding", 0), **node) for node in job["nodes"]]
         self.letters = letters
         self.lines: list[hf.DataStream] = []
 
@@ -259,7 +275,7 @@ class Builder:
         return stream.on_record_error(self.action(node.policy)) if node.policy else stream
 
     def observe(self, name: str, stream: hf.DataStream) -> None:
-        self.lines.append(stream.map(lambda item: f"{name} {item.key} {item.tag} {item.n}", uid=f"{name}-line"))
+        self.lines.append(stream.map(lambda item: f"{name} {item.key} {item.tag.replace('_', '')} {item.n}", uid=f"{name}-line"))
 
     def operator(self, node: Node, first: hf.DataStream, second: Any = None) -> hf.DataStream:
         how = "left" if node.left else "inner"
@@ -278,8 +294,12 @@ class Builder:
                 return first.union(second)
             case "final":
                 return first.final(uid=node.id)
-            case "running":
-                return by_key(first).map(Running(lambda n: node.check(n)), uid=node.id)
+            case "async":
+                return first.map_async(node.call, uid=node.id, capacity=node.by)
+            case "distinct":
+                return by_key(first).distinct(ms(node.size), uid=node.id)
+            case "running" | "lag" | "tally":
+                return by_key(first).map(Running(node.kind, lambda n: node.check(n)), uid=node.id)
             case "timeout":
                 return by_key(first).process(Timeout(node.size, lambda n: node.check(n)), uid=node.id)
             case "timers":
@@ -314,6 +334,9 @@ class Builder:
         if late:
             windowed = windowed.side_output_late_data(late)
         match node.aggregate:
+            case "top":
+                ranks = windowed.top(RANKS, hf.descending(number), uid=node.id)
+                return ranks.map(lambda ranked: node.ranked(ranked), uid=f"{node.id}-result")
             case "count":
                 return windowed.count(node.result, uid=node.id)
             case "sum" | "min" | "max":
@@ -340,7 +363,10 @@ def on_cluster(request: dict[str, Any]) -> None:
     builder = Builder(job, hf.KafkaSink(f"{name}-letters", properties, guarantee))
     env = hf.StreamExecutionEnvironment.get_execution_environment()
     env.set_parallelism(job["parallelism"])
-    env.set_state_backend(job["backend"])
+    env.set_state_backend(job["backend"], memory_max_size=job.get("stateLimit", 0))
+    env.set_max_parallelism(job.get("keyGroups", 0))
+    if "workingCopy" in job:
+        env.set_working_copy_size(job["workingCopy"])
     if job.get("strict"):
         env.enable_strict_time()
     if job.get("policy"):

@@ -9,13 +9,14 @@ import { TestRun } from "holdfast/testing"
 
 const ORIGIN = 1_700_000_040_000
 const TOMBSTONE = -1
+const RANKS = 2
 
 type Item = { key: string; tag: string; n: number }
 type Row = Item & { node: string }
 type Policy = "fail" | "retry" | "skip" | "dead-letter"
 
 const defaults = {
-  ...{ id: "", kind: "", in: [] as string[], observed: false, disorder: 0, by: 0, delay: 0 },
+  ...{ id: "", kind: "", in: [] as string[], observed: false, disorder: 0, by: 0, delay: 0, padding: 0 },
   ...{ size: 0, slide: 0, offset: 0, gap: 0, count: 0, aggregate: "", lateness: 0, lateOutput: false, early: 0, replaces: false },
   ...{ calendar: undefined as "week" | "month" | "quarter" | "year" | undefined, zone: "" },
   ...{ lower: 0, upper: 0, left: false, fails: 0, once: false, policy: undefined as Policy | undefined, failed: false },
@@ -34,6 +35,10 @@ interface Request {
     strict?: boolean
     hasty?: boolean
     table?: boolean
+    workingCopy?: number
+    stateLimit?: number
+    keyGroups?: number
+    padding?: number
   }
   brokers?: string
   directory?: string
@@ -53,7 +58,7 @@ function decode(node: Node, text: string): Item | undefined {
   const [key = "", n] = text.split(" ")
   if (n === undefined) return undefined
   check(node, Number(n))
-  return { key, tag: n, n: Number(n) }
+  return { key, tag: n + "_".repeat(node.padding), n: Number(n) }
 }
 
 function rowOf(line: string): Row {
@@ -92,7 +97,7 @@ class Builder {
   build(): hf.Job {
     const { name, job } = this.request
     const streams = new Map<string, hf.Stream<Item>>()
-    for (const node of job.nodes.map((given) => ({ ...defaults, ...given }))) {
+    for (const node of job.nodes.map((given) => ({ ...defaults, ...given, padding: job.padding ?? 0 }))) {
       const [first, second] = node.in.map((id) => streams.get(id)) as [hf.Stream<Item>, hf.Stream<Item>]
       const stream = node.kind === "source" ? this.#source(node) : this.#operator(node, first, second)
       streams.set(node.id, stream)
@@ -100,8 +105,9 @@ class Builder {
     }
     const [first, ...others] = this.#lines as [hf.Stream<string>]
     const sink = this.#sink(first.union(...others))
-    const settings = { "state.backend.type": job.backend }
-    return sink.job({ name, parallelism: job.parallelism, strictTime: job.strict, onRecordError: this.#action(job.policy), settings })
+    const settings = { "state.backend.type": job.backend, "state.working-copy.size": job.workingCopy, "state.memory.max-size": job.stateLimit }
+    const subtasks = { parallelism: job.parallelism, maxParallelism: job.keyGroups }
+    return sink.job({ name, ...subtasks, strictTime: job.strict, onRecordError: this.#action(job.policy), settings })
   }
 
   #sink(lines: hf.Stream<string>) {
@@ -122,7 +128,7 @@ class Builder {
   }
 
   #observe(id: string, stream: hf.Stream<Item>): void {
-    this.#lines.push(stream.map(({ key, tag, n }) => `${id} ${key} ${tag} ${n}`))
+    this.#lines.push(stream.map(({ key, tag, n }) => `${id} ${key} ${tag.replaceAll("_", "")} ${n}`))
   }
 
   #source(node: Node): hf.Stream<Item> {
@@ -174,7 +180,13 @@ class Builder {
         return first.union(second)
       case "final":
         return first.final({ uid: node.id })
+      case "async":
+        return first.mapAsync(async (item) => Object.assign(item, { n: item.n + node.by }), { uid: node.id, capacity: node.by })
+      case "distinct":
+        return byKey(first).distinct({ uid: node.id, ttl: node.size })
       case "running":
+      case "lag":
+      case "tally":
         return running(node, byKey(first), options)
       case "timeout":
         return timeout(node, byKey(first), options)
@@ -201,6 +213,10 @@ class Builder {
       return stream.map(result, { onRecordError: this.#action(node.policy) })
     }
     switch (node.aggregate) {
+      case "top": {
+        const order = hf.descending((item: Item) => item.n)
+        return windowed.top(RANKS, order).map(({ value, start, end, rank }) => ({ ...value, tag: `${start - ORIGIN}..${end - ORIGIN}#${rank}` }))
+      }
       case "count":
         return results(windowed.count())
       case "sum":
@@ -245,14 +261,17 @@ class Builder {
   }
 }
 
-/** Emits the sum of each key so far. It fails after it has changed its state. */
+/** Adds the function of the kinds running, lag and tally. It fails after it has changed its state. */
 function running(node: Node, keyed: hf.KeyedStream<string, Item>, options: hf.OperatorOptions): hf.Stream<Item> {
   return keyed.process(
     { last: hf.value(hf.json<Item>()) },
     (item, { last }) => {
       const { n } = item
-      item.n = (n + (last.get()?.n ?? 0)) % 1000
+      const before = last.get()?.n ?? 0
+      if (node.kind === "running") item.n = (before + n) % 1000
+      if (node.kind === "tally") Object.assign(item, { tag: `#${before + 1}`, n: before + 1 })
       last.set(item)
+      if (node.kind === "lag") item = { ...item, n: (31 * before + n) % 1000 }
       check(node, n)
       return item
     },

@@ -1,0 +1,42 @@
+package generated
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// violation is a part of the error with which an engine fails a job that breaks an invariant.
+const violation = "invariant violated"
+
+// recordViolations keeps the violated invariants among a job's exceptions. They fail the case even if the job recovers.
+func (x *run) recordViolations(d *holdfastv1.JobDescription) {
+	for _, e := range d.GetExceptions() {
+		if message := e.GetError().GetMessage(); strings.Contains(message, violation) && !slices.Contains(x.violations, message) {
+			x.violations = append(x.violations, message)
+		}
+	}
+}
+
+// checkLogs fails the test if a log has a violated invariant. A process may have been killed before it could report the violation.
+func (d *deployment) checkLogs() {
+	files, _ := filepath.Glob(d.logFile("*")) // the pattern is valid
+	for node := range d.cluster.Size() {
+		files = append(files, d.cluster.LogFile(node))
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			d.rig.t.Error(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if strings.Contains(line, violation) {
+				d.rig.t.Errorf("%s: %.600s", file, line)
+				break
+			}
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package generated
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/integration/generated/job"
+)
+
+// This file has the rules for cases whose results can change after they were emitted.
+
+// checkRevisions keeps provisional results from what cannot take them back.
+func (in *inspection) checkRevisions(n job.Node, from stream) error {
+	j := &in.Job
+	takesProvisional := slices.ContainsFunc(n.In, j.Provisional)
+	switch {
+	case n.Early > 0 && (!j.Table || n.Count > 0):
+		return errors.New("how many early results there are depends on pace")
+	case n.Replaces != (j.RevisesInTopic() && n.Observed && n.Kind == job.Window && n.Gap > 0), n.Replaces && in.readers[n.ID] > 0:
+		return errors.New("sessions name those that they replace if Kafka gets their revisions, and only then")
+	case from.delayed && len(n.In) > 1 && in.stragglers:
+		return errors.New("it is left open whether the lateness of one input makes room for stragglers of the other")
+	case !j.Provisional(n.ID):
+		return nil
+	case n.Kind == job.TableJoin && in.tableChanges(n):
+		return errors.New("which row a result meets depends on when the result is emitted")
+	case n.Fails > 0 && !n.Once:
+		return errors.New("how often it fails depends on how often results change")
+	case j.Table:
+		return nil
+	case n.Lateness > 0:
+		return errors.New("a sink that appends gets each result within the lateness")
+	case j.Files || !n.Observed || !j.Changes(n.ID):
+		return nil
+	case n.Kind == job.Distinct && !takesProvisional && n.Size == wholeCase && in.readers[n.ID] == 0:
+		return nil // which copy comes first depends on pace, but each key comes once
+	case takesProvisional || n.Kind != job.Window:
+		return errors.New("a topic gets no withdrawals, so it shows only the last result of a window, and pairs that stay")
+	}
+	return nil
+}
+
+// wholeCase is a time to live that is longer than the input of any case.
+const wholeCase = 60_000
+
+// checkHolds makes sure that what cannot take a value back gets each result once, and that the clock fires no timer.
+func (in *inspection) checkHolds(n job.Node, from stream) error {
+	j := &in.Job
+	switch {
+	case !n.Irreversible() && n.Kind != job.Final:
+		return nil
+	case n.Irreversible() && j.Changes(n.In[0]) && (from.requested || !j.Holds(n)):
+		return errors.New("it gets each version of a result")
+	case n.HasOwnTimers() && j.Provisional(n.ID) && !from.held:
+		return errors.New("timers that have fired stay fired")
+	case j.Table || j.Hasty:
+		return nil
+	case from.lagging && (in.stragglers || from.held && in.readers[n.ID] > 0):
+		return errors.New("it waits for data time, which the reference delays only in a hasty job or one with a table")
+	}
+	return nil
+}
+
+// checkVersion refuses what a cluster without withdrawals cannot do. Such a cluster only repeats the result of a single window.
+func (in *inspection) checkVersion(n job.Node) error {
+	j := &in.Job
+	switch {
+	case j.Withdraws():
+		return nil
+	case n.Kind == job.Final || n.Kind == job.Timeout || builtIntoNodes(n):
+		return errors.New("it needs cluster version 11")
+	case !j.Changes(n.ID):
+		return nil
+	case n.Kind == job.Map || n.Kind == job.Split:
+		return nil
+	case n.Kind != job.Window || j.Provisional(n.In[0]) || n.LateOutput || j.Files || n.Gap > 0 && !n.Replaces:
+		return errors.New("its results are right only with withdrawals")
+	}
+	return nil
+}
+
+// builtIntoNodes reports whether only the Go engine has a node's operator.
+func builtIntoNodes(n job.Node) bool { return n.Kind == job.Distinct || n.Aggregate == "top" }
