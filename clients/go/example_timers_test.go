@@ -32,7 +32,8 @@ func ExampleTimerFunction() {
 	test, stop := newTest()
 	defer stop()
 	orders := holdfasttest.NewInput[Order](test)
-	out := holdfasttest.NewOutput(test, holdfast.Process(holdfast.KeyBy(orders.Stream, customer), "remind", &reminder{}))
+	final := holdfast.Final(orders.Stream, "final") // a pause of the input then fires no timer
+	out := holdfasttest.NewOutput(test, holdfast.Process(holdfast.KeyBy(final, customer), "remind", &reminder{}))
 
 	orders.SendAt(1_000, Order{"ann", "tea", 300})
 	orders.SendAt(9_000, Order{"bo", "jam", 450})

@@ -77,7 +77,8 @@ func read[T any](env *holdfast.StreamExecutionEnvironment, name string) *holdfas
 func main() {
 	env := holdfast.GetExecutionEnvironment()
 	env.EnableExactlyOnce()
-	payments := holdfast.KeyBy(read[payment](env, "payments"), func(p payment) string { return p.ID })
-	holdfast.BroadcastProcess(payments, read[rule](env, "rules"), "check", &check{}).Print()
+	payments := holdfast.Final(read[payment](env, "payments"), "final")
+	byID := holdfast.KeyBy(payments, func(p payment) string { return p.ID })
+	holdfast.BroadcastProcess(byID, read[rule](env, "rules"), "check", &check{}).Print()
 	env.Main("broadcast-rules")
 }
