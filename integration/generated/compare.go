@@ -96,7 +96,7 @@ func Traits(c job.Case) []string {
 		held := n.Irreversible() && c.Job.Changes(n.In[0])
 		for trait, applies := range map[string]bool{
 			"sessions": n.Gap > 0, "sliding": n.Size > 0 && n.Slide > 0, "by-count": n.Count > 0, "lateness": n.Lateness > 0,
-			"late-output": n.LateOutput, "early": n.Early > 0, "left": n.Left, "results-as-rows": joinsResults(c.Job, n),
+			"late-output": n.LateOutput, "early": n.Early > 0, "left": n.Left, "full": n.Full, "results-as-rows": joinsResults(c.Job, n),
 			"two-deep": depth(c.Job, n) >= 2, "three-deep": depth(c.Job, n) >= 3,
 			"top": n.Aggregate == "top", "distinct-to-topic": n.Kind == job.Distinct && n.Observed && c.Job.RevisesInTopic(),
 			"held": held, "held-" + string(n.Kind): held, "timers-after-final": n.HasOwnTimers() && c.Job.Hasty && c.Job.Node(n.In[0]).Kind == job.Final,

@@ -225,10 +225,12 @@ func (g *generator) nodeOf(kind job.Kind, input, other string) job.Node {
 		n.Lateness, n.LateOutput = pick[int64](g, 0, 0, 100, 500), g.oneIn(4)
 	case job.WindowJoin:
 		n.In, n.Left = append(n.In, other), g.oneIn(2)
+		n.Full = n.Left && g.oneIn(2)
 		g.windows(&n)
 	case job.IntervalJoin:
 		n.In, n.Left, n.Lower = append(n.In, other), g.oneIn(2), pick[int64](g, -300, -100, 0, 0, 50)
 		n.Upper = n.Lower + pick[int64](g, 0, 100, 200, 450)
+		n.Full = n.Left && g.oneIn(2)
 	case job.TableJoin, job.AsOfJoin:
 		rows := g.source(n.Kind)
 		if n.Kind == job.TableJoin && g.history { // a slow table loses every race with its stream

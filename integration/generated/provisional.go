@@ -65,6 +65,8 @@ func (in *inspection) checkHolds(n job.Node, from stream) error {
 func (in *inspection) checkVersion(n job.Node) error {
 	j := &in.Job
 	switch {
+	case n.Full && j.Version != 0:
+		return errors.New("it needs cluster version 12")
 	case j.Withdraws():
 		return nil
 	case n.Kind == job.Final || n.Kind == job.Timeout || builtIntoNodes(n):

@@ -344,6 +344,6 @@ func changesOf(n job.Node, event job.Event, strict bool) (changed []job.Node) {
 	add(n.Kind == job.Map || n.Kind == job.Rekey, func(n *job.Node) { n.By++ })
 	add(n.Aggregate == "named", func(n *job.Node) { n.Reversed = !n.Reversed })
 	// An inner join in default time drops values in steps, so it is left open which of them a longer interval still finds.
-	add(n.Kind == job.IntervalJoin && (n.Left || strict) && n.Upper >= 0, func(n *job.Node) { n.Upper += 200 })
+	add(n.Kind == job.IntervalJoin && (n.Left || strict) && !n.Full && n.Upper >= 0, func(n *job.Node) { n.Upper += 200 })
 	return changed
 }

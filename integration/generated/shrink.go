@@ -152,7 +152,8 @@ func simplerSettings(c job.Case) iter.Seq[job.Case] {
 			func(n *job.Node) { n.LateOutput = false },
 			func(n *job.Node) { n.Slide = 0 },
 			func(n *job.Node) { n.Offset = 0 },
-			func(n *job.Node) { n.Left = false },
+			func(n *job.Node) { n.Left, n.Full = false, false },
+			func(n *job.Node) { n.Full = false },
 		} {
 			changes = append(changes, func(c *job.Case) { change(&c.Job.Nodes[i]) })
 		}

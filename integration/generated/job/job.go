@@ -87,6 +87,8 @@ type Node struct {
 	Lower int64 `json:"lower,omitempty"`
 	Upper int64 `json:"upper,omitempty"`
 	Left  bool  `json:"left,omitempty"`
+	// Full makes a left join a full outer join. A missing left item counts as one with the tag "none" and the number 0.
+	Full bool `json:"full,omitempty"`
 
 	// Fails makes the node's function fail for numbers that it divides: always, or with Once only the first time in a process.
 	Fails  int64  `json:"fails,omitempty"`

@@ -219,10 +219,11 @@ func join(n job.Node) string {
 	case job.WindowJoin:
 		both := inWindows(n, fmt.Sprintf("(SELECT *, 0 AS side FROM %s UNION ALL SELECT *, 1 FROM %s)", left, right))
 		left, right = "(FROM ("+both+") WHERE side = 0)", "(FROM ("+both+") WHERE side = 1)"
-		on, time = "l.opens = r.opens", "l.closes - 1"
+		on, time = "l.opens = r.opens", "coalesce(l.closes, r.closes) - 1"
 	case job.IntervalJoin:
 		on = fmt.Sprintf("r.time BETWEEN l.time + %d AND l.time + %d", n.Lower, n.Upper)
-		time = fmt.Sprintf("if(r.n IS NULL, l.time + %d, greatest(l.time, r.time))", max(n.Upper, 0))
+		time = fmt.Sprintf("CASE WHEN r.n IS NULL THEN l.time + %d WHEN l.n IS NULL THEN r.time + %d ELSE greatest(l.time, r.time) END",
+			max(n.Upper, 0), max(-n.Lower, 0))
 	case job.AsOfJoin:
 		right = valid(right, "time")
 		on, time = "l.time >= r.time AND l.time < r.until", "l.time"
@@ -231,10 +232,13 @@ func join(n job.Node) string {
 		on, time, place = "coalesce(l.round, 0) >= r.round AND coalesce(l.round, 0) < r.until", "l.time", "l.seq, l.round"
 	}
 	how := "JOIN"
-	if n.Left {
+	if n.Full {
+		how = "FULL JOIN"
+	} else if n.Left {
 		how = "LEFT JOIN"
 	}
-	return fmt.Sprintf(`SELECT l.key, l.tag || '+' || coalesce(r.tag, 'none'), (31 * l.n + coalesce(r.n, 0)) %% 1000, %s, %s
+	return fmt.Sprintf(`SELECT coalesce(l.key, r.key), coalesce(l.tag, 'none') || '+' || coalesce(r.tag, 'none'),
+		(31 * coalesce(l.n, 0) + coalesce(r.n, 0)) %% 1000, %s, %s
 		FROM %s l %s %s r ON l.key = r.key AND %s`, time, place, left, how, right, on)
 }
 

@@ -17,7 +17,19 @@ func (o *operator) pair(left item, right *kept, time int64) {
 	}
 }
 
+// unmatchedRight emits what a full join makes of a right item without a partner.
+func (o *operator) unmatchedRight(right *kept, time int64) {
+	if o.Full {
+		o.pair(item{key: right.key, tag: "none"}, right, time)
+	}
+}
+
 func (o *operator) joinWindow(w *window) {
+	if !slices.ContainsFunc(w.values, func(value *kept) bool { return value.side == 0 }) {
+		for _, right := range w.values {
+			o.unmatchedRight(right, w.end-1)
+		}
+	}
 	for _, left := range w.values {
 		if left.side != 0 {
 			continue
@@ -52,34 +64,40 @@ func (o *operator) takeIntoInterval(s *state, it item, side int) {
 	for _, left := range lefts {
 		for _, right := range rights {
 			if apart := right.time - left.time; o.Lower <= apart && apart <= o.Upper {
-				left.matched = true
+				left.matched, right.matched = true, true
 				o.pair(left.item, right, max(left.time, right.time))
 			}
 		}
 	}
-	if side == 0 && o.waitForPartner() < 0 { // the watermark may already have passed the item's interval
+	if side == 0 && o.waitForPartner(o.Upper) < 0 || side == 1 && o.Full && o.waitForPartner(-o.Lower) < 0 { // the watermark may already have passed the item's interval
 		o.closeIntervals(s)
 	}
 }
 
-// waitForPartner returns how long after its time a left item is given up. That is the end of its interval. In strict time, and if
+// waitForPartner returns how long after its time an item is given up. That is the end of its interval. In strict time, and if
 // an input may be provisional, the item also waits for its own time.
-func (o *operator) waitForPartner() int64 {
+func (o *operator) waitForPartner(end int64) int64 {
 	if o.run.job.Strict || slices.ContainsFunc(o.In, o.run.job.MayBeProvisional) {
-		return max(o.Upper, 0)
+		return max(end, 0)
 	}
-	return o.Upper
+	return end
 }
 
 func (o *operator) closeIntervals(s *state) {
 	s.lefts = slices.DeleteFunc(s.lefts, func(left *kept) bool {
-		passed := left.time+o.waitForPartner() <= o.watermark
+		passed := left.time+o.waitForPartner(o.Upper) <= o.watermark
 		if passed && !left.matched {
 			o.pair(left.item, nil, left.time+max(o.Upper, 0))
 		}
 		return passed
 	})
-	s.rights = slices.DeleteFunc(s.rights, func(right *kept) bool { return right.time-min(o.Lower, 0) <= o.watermark })
+	s.rights = slices.DeleteFunc(s.rights, func(right *kept) bool {
+		passed := right.time+o.waitForPartner(-o.Lower) <= o.watermark
+		if passed && !right.matched {
+			o.unmatchedRight(right, right.time+max(-o.Lower, 0))
+		}
+		return passed
+	})
 }
 
 func (o *operator) takeIntoTable(s *state, it item, side int) {

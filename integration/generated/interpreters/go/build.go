@@ -168,7 +168,14 @@ func join(n job.Node, in []*stream, check checker) *stream {
 		return it, check(it.N)
 	}
 	how := holdfast.InnerJoin(func(left, right item) (item, error) { return pair(left, &right) })
-	if n.Left {
+	if n.Full {
+		how = holdfast.FullJoin(func(left, right *item) (item, error) {
+			if left == nil {
+				left = &item{Key: right.Key, Tag: "none"}
+			}
+			return pair(*left, right)
+		})
+	} else if n.Left {
 		how = holdfast.LeftJoin(pair)
 	}
 	switch n.Kind {

@@ -89,7 +89,7 @@ final class Builder {
             case "tableJoin" -> first.joinTable(second).deleteWhere(row -> row.n == Node.TOMBSTONE);
             default -> first.joinTableAsOf(second).deleteWhere(row -> row.n == Node.TOMBSTONE);
         };
-        return node.left ? joined.leftOuter() : joined;
+        return node.full ? joined.fullOuter() : node.left ? joined.leftOuter() : joined;
     }
 
     private SingleOutputStreamOperator<Item> window(Node node, KeyedStream<Item, String> keyed) {

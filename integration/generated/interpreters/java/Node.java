@@ -15,7 +15,7 @@ public final class Node implements Serializable {
 
     public String job, id, kind, aggregate, policy, calendar, zone;
     public List<String> in = List.of();
-    public boolean observed, lateOutput, replaces, left, once;
+    public boolean observed, lateOutput, replaces, left, full, once;
     public long disorder, by, delay, size, slide, offset, gap, count, lateness, early, lower, upper, fails;
     int padding;
 
@@ -54,6 +54,9 @@ public final class Node implements Serializable {
     }
 
     Item pair(Item first, Item second) {
+        if (first == null) {
+            return pair(new Item(second.key, "none", 0), second);
+        }
         long n = (first.n * 31 + (second == null ? 0 : second.n)) % 1000;
         check(n);
         return new Item(first.key, first.tag + "+" + (second == null ? "none" : second.tag), n);

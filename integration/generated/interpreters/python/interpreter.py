@@ -60,6 +60,7 @@ class Node:
     lower: int = 0
     upper: int = 0
     left: bool = False
+    full: bool = False
     fails: int = 0
     once: bool = False
     policy: str = ""
@@ -92,7 +93,8 @@ class Node:
         item.key = f"r{item.n % self.by}"
         return item
 
-    def pair(self, left: Item, right: Item | None) -> Item:
+    def pair(self, left: Item | None, right: Item | None) -> Item:
+        left = left or Item(right.key if right else "", "none", 0)
         item = Item(left.key, f"{left.tag}+{right.tag if right else 'none'}", (left.n * 31 + (right.n if right else 0)) % 1000)
         self.check(item.n)
         return item
@@ -278,7 +280,7 @@ class Builder:
         self.lines.append(stream.map(lambda item: f"{name} {item.key} {item.tag.replace('_', '')} {item.n}", uid=f"{name}-line"))
 
     def operator(self, node: Node, first: hf.DataStream, second: Any = None) -> hf.DataStream:
-        how = "left" if node.left else "inner"
+        how = "full" if node.full else "left" if node.left else "inner"
         match node.kind:
             case "map":
                 return first.map(lambda item: node.map(item), uid=node.id)

@@ -19,7 +19,8 @@ const defaults = {
   ...{ id: "", kind: "", in: [] as string[], observed: false, disorder: 0, by: 0, delay: 0, padding: 0 },
   ...{ size: 0, slide: 0, offset: 0, gap: 0, count: 0, aggregate: "", lateness: 0, lateOutput: false, early: 0, replaces: false },
   ...{ calendar: undefined as "week" | "month" | "quarter" | "year" | undefined, zone: "" },
-  ...{ lower: 0, upper: 0, left: false, fails: 0, once: false, policy: undefined as Policy | undefined, failed: false },
+  ...{ lower: 0, upper: 0, left: false, full: false },
+  ...{ fails: 0, once: false, policy: undefined as Policy | undefined, failed: false },
 }
 /** A node of integration/generated/job. */
 type Node = typeof defaults
@@ -251,12 +252,13 @@ class Builder {
         : node.kind === "intervalJoin"
           ? { uid: node.id, between: [node.lower, node.upper] }
           : { uid: node.id, table: node.kind === "asOfJoin" ? "as-of" : "newest", deletes: (row) => row.n === TOMBSTONE }
-    const pair = ({ key, left, right }: { key: string; left: Item; right?: Item }): Item => {
-      const n = (left.n * 31 + (right?.n ?? 0)) % 1000
+    const pair = ({ key, left, right }: { key: string | null; left?: Item; right?: Item }): Item => {
+      const n = ((left?.n ?? 0) * 31 + (right?.n ?? 0)) % 1000
       check(node, n)
-      return { key, tag: `${left.tag}+${right?.tag ?? "none"}`, n }
+      return { key: key ?? "", tag: `${left?.tag ?? "none"}+${right?.tag ?? "none"}`, n }
     }
     const options = { onRecordError: this.#action(node.policy) }
+    if (node.full && !("table" in how)) return first.fullJoin(second, how).map(pair, options)
     return node.left ? first.leftJoin(second, how).map(pair, options) : first.join(second, how).map(pair, options)
   }
 }
