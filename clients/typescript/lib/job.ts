@@ -3,6 +3,7 @@ import { propertiesOf } from "./formats.js"
 import { Plan } from "./generated/simple.js"
 import { compile, connectedTo, type Vertex } from "./graph.js"
 import type { Work } from "./instance.js"
+import { keyTypeOf } from "./keys.js"
 import type { RecordErrorAction } from "./options.js"
 import { retryOf } from "./policies.js"
 import { recordErrors } from "./policyspec.js"
@@ -101,7 +102,7 @@ export function operator<In, Out, D extends Declarations, K = undefined>(
   options: Pick<ProcessOptions<K, D, Gives<NoInfer<Out>>>, "onTimer" | "time" | "open" | "close"> = {},
 ): Sink {
   const tap = processStep<K, D, Out>([], [{ codec: takes, key, f }], states, { ...options, uid })
-  Object.assign(tap.vertex.step.function ?? {}, { inputType: takes.type, outputType: gives.type, keyType: key?.type })
+  Object.assign(tap.vertex.step.function ?? {}, { inputType: takes.type, outputType: gives.type, keyType: keyTypeOf(key) })
   tap.add((value, at) => void at.reply.put(0, { cause: at.row, value: gives.encode(value) }))
   return new Sink(tap.vertex)
 }

@@ -30,6 +30,9 @@ export function keyEncoder<K>(type: Codec<K>): (key: K) => Encoded {
   }
 }
 
+/** Returns the type of keys as the nodes know it. JSON counts as text. */
+export const keyTypeOf = (codec?: { type: string }) => (codec?.type === "json" ? "string" : codec?.type)
+
 /** The bytes that stand for a key that matches nothing in a join (docs/internals/protocol.md, 16.14). */
 export const NULL_KEY: Buffer = Buffer.from("ff6e756c6cfff87f", "hex")
 

@@ -14,7 +14,7 @@ import { after, behind, type Edge, each, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, kafkaSink } from "./kafka.js"
-import { joinKeyCheck, keyEncoder, NULL_KEY } from "./keys.js"
+import { joinKeyCheck, keyEncoder, keyTypeOf, NULL_KEY } from "./keys.js"
 import type { FileSinkOptions, KafkaSinkOptions, OperatorOptions, RecordErrorAction } from "./options.js"
 import { type PostgresSinkOptions, postgresSink } from "./postgres.js"
 import { type ProcessFunction, type ProcessOptions, processStep, type Result } from "./process.js"
@@ -165,7 +165,7 @@ export class Flow<K, T> {
         return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
       const { vertex: from, functions, revisions } = tap
-      return { from, output, partitioning, keyType: key?.type, argument, functions, revisions }
+      return { from, output, partitioning, keyType: keyTypeOf(key), argument, functions, revisions }
     })
   }
 }
