@@ -78,6 +78,7 @@ func (d *distinct) take(row rounds.Row) error {
 	case found && fixed == at && !provisional.MarkOf(d.op).IsRevision():
 		return nil
 	case found:
+		provisional.NoticeIrrevocable(d.op, fixed)
 		provisional.Late(d.op, "", "runs", row)
 		return nil
 	}

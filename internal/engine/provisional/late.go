@@ -9,6 +9,19 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
+const lateNotice = "late"
+
+// NoticeIrrevocable explains a record that is late because it would replace the irrevocable result of the time `at`. Call it before
+// [Late], whose notice it replaces.
+func NoticeIrrevocable(op *chain.Operator, at int64) {
+	if op.Runtime.Noticed(op.UID, lateNotice) {
+		return
+	}
+	op.Runtime.Notice(op.UID, lateNotice, fmt.Sprintf("%s%s would replace the result of %s, which has reached a consumer that cannot take it back. "+
+		"It is left out, and later ones are only counted. To wait for such records, put final() after this operator",
+		op.Task.Origin(), keyPhrase(op, "with"), slot.ShownTime(at)))
+}
+
 // CountLate counts the current record as late, and reports the first late record to the user. `to` names the side output that gets
 // the record, or is empty if the record is dropped.
 func CountLate(op *chain.Operator, to string) {
@@ -18,7 +31,7 @@ func CountLate(op *chain.Operator, to string) {
 	}
 	op.Count(count)
 	op.Runtime.CountLate()
-	if op.Runtime.Noticed(op.UID, "late") {
+	if op.Runtime.Noticed(op.UID, lateNotice) {
 		return
 	}
 	t := op.Task
@@ -30,7 +43,7 @@ func CountLate(op *chain.Operator, to string) {
 	if label := t.Label(); label.IsRevision() {
 		why, remedy = "is the revision of an earlier result that cannot be withdrawn any more, and would be counted twice", revisionRemedy(op, label)
 	}
-	op.Runtime.Notice(op.UID, "late", fmt.Sprintf("%s%s %s. %s, and later ones are only counted. %s", t.Origin(), keyPhrase(op, "with"), why, fate, remedy))
+	op.Runtime.Notice(op.UID, lateNotice, fmt.Sprintf("%s%s %s. %s, and later ones are only counted. %s", t.Origin(), keyPhrase(op, "with"), why, fate, remedy))
 }
 
 func revisionRemedy(op *chain.Operator, label *slot.Label) string {
