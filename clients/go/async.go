@@ -35,7 +35,7 @@ func MapAsync[IN, OUT any](s Stream[IN], uid string, fn func(context.Context, IN
 		s.input().DataStream().Graph.Problem(fmt.Errorf("operator %q needs a function, and the values in its AsyncOptions must not be negative", uid))
 	}
 	timeout := cmp.Or(o.Timeout, time.Minute)
-	return &DataStream[OUT]{chain.Async(heldInput(s, uid), uid, cmp.Or(o.Capacity, 100), func(ctx context.Context, v IN) (OUT, error) {
+	return &DataStream[OUT]{chain.Async(heldInput(s.input(), uid), uid, cmp.Or(o.Capacity, 100), func(ctx context.Context, v IN) (OUT, error) {
 		return within(ctx, timeout, func(ctx context.Context) (OUT, error) {
 			return retrying(ctx, o, func() (OUT, error) { return fn(ctx, v) })
 		})

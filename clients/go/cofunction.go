@@ -27,7 +27,7 @@ type KeyedBroadcastProcessFunction[K Key, IN, BROADCAST, OUT any] interface {
 func CoFlatMap[IN1, IN2, OUT any](first Stream[IN1], second Stream[IN2], uid string, fn CoFlatMapFunction[IN1, IN2, OUT]) *DataStream[OUT] {
 	in1, in2 := first.input(), second.input()
 	if in1.Keying() != nil || in2.Keying() != nil {
-		in1, in2 = heldInput(first, uid), heldInput(second, uid)
+		in1, in2 = heldInput(in1, uid), heldInput(in2, uid)
 	}
 	return &DataStream[OUT]{chain.Connect(in1, in2, uid, "CoFlatMap", fn, func(fn CoFlatMapFunction[IN1, IN2, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN1, IN2] {
 		return chain.CoHandler[IN1, IN2]{
@@ -40,7 +40,7 @@ func CoFlatMap[IN1, IN2, OUT any](first Stream[IN1], second Stream[IN2], uid str
 // CoProcess is like [CoFlatMap] for two keyed streams, but passes the key to fn. The function can set timers if it implements
 // [TimerFunction].
 func CoProcess[K Key, IN1, IN2, OUT any](first *KeyedStream[K, IN1], second *KeyedStream[K, IN2], uid string, fn KeyedCoProcessFunction[K, IN1, IN2, OUT]) *DataStream[OUT] {
-	return &DataStream[OUT]{chain.Connect(heldInput(first, uid), heldInput(second, uid), uid, "KeyedCoProcess", fn, func(fn KeyedCoProcessFunction[K, IN1, IN2, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN1, IN2] {
+	return &DataStream[OUT]{chain.Connect(heldInput(first.input(), uid), heldInput(second.input(), uid), uid, "KeyedCoProcess", fn, func(fn KeyedCoProcessFunction[K, IN1, IN2, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN1, IN2] {
 		return chain.CoHandler[IN1, IN2]{
 			First:  func(v IN1) error { c.Begin(); return c.End(fn.ProcessElement1(v, first.keyed.Selector(v), c)) },
 			Second: func(v IN2) error { c.Begin(); return c.End(fn.ProcessElement2(v, second.keyed.Selector(v), c)) },
@@ -52,7 +52,7 @@ func CoProcess[K Key, IN1, IN2, OUT any](first *KeyedStream[K, IN1], second *Key
 // BroadcastProcess applies one function to a keyed stream and to a second stream, which is broadcast to every subtask. The function
 // can set timers if it implements [TimerFunction]. See [Map] for how functions are run.
 func BroadcastProcess[K Key, IN, BROADCAST, OUT any](keyed *KeyedStream[K, IN], broadcast *DataStream[BROADCAST], uid string, fn KeyedBroadcastProcessFunction[K, IN, BROADCAST, OUT]) *DataStream[OUT] {
-	in1, in2 := heldInput(keyed, uid), heldInput(Broadcast(broadcast), uid)
+	in1, in2 := heldInput(keyed.input(), uid), heldInput(Broadcast(broadcast).input(), uid)
 	return &DataStream[OUT]{chain.Connect(in1, in2, uid, "KeyedBroadcastProcess", fn, func(fn KeyedBroadcastProcessFunction[K, IN, BROADCAST, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN, BROADCAST] {
 		return chain.CoHandler[IN, BROADCAST]{
 			First:  func(v IN) error { c.Begin(); return c.End(fn.ProcessElement(v, keyed.keyed.Selector(v), c)) },

@@ -54,7 +54,7 @@ func WithTimers() StateDescriptor { return timersDescriptor{} }
 func Elsewhere[OUT, IN any](s Stream[IN], uid string, states ...StateDescriptor) *DataStream[OUT] {
 	g := s.input().DataStream().Graph
 	in, out := chain.PortableCodecs[IN, OUT](g, uid)
-	results := chain.Elsewhere(functionInput(s, uid), uid, in, out)
+	results := chain.Elsewhere(functionInput(s.input(), uid), uid, in, out)
 	n := results.Node
 	for _, d := range states {
 		if _, ok := d.(timersDescriptor); ok {

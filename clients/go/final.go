@@ -41,22 +41,22 @@ func WithRevisions[T any](s *DataStream[T]) *DataStream[T] {
 }
 
 // functionInput returns the input of a function, which waits for final results if it has keys.
-func functionInput[T any](s Stream[T], uid string) chain.Input[T] {
-	if s.input().Keying() == nil {
-		return s.input()
+func functionInput[T any](in chain.Input[T], uid string) chain.Input[T] {
+	if in.Keying() == nil {
+		return in
 	}
-	return heldInput(s, uid)
+	return heldInput(in, uid)
 }
 
 // heldInput returns the input of a function that cannot take a value back.
-func heldInput[T any](s Stream[T], uid string) chain.Input[T] {
+func heldInput[T any](in chain.Input[T], uid string) chain.Input[T] {
 	if _, isResult := any(new(T)).(markedResult); isResult {
-		return provisional.BeforeFunction(s.input(), uid, func(v *T) { any(v).(markedResult).unmark() })
+		return provisional.BeforeFunction(in, uid, func(v *T) { any(v).(markedResult).unmark() })
 	}
 	if hasRevisionField(reflect.TypeFor[T]()) {
-		return s.input()
+		return in
 	}
-	return provisional.BeforeFunction(s.input(), uid, nil)
+	return provisional.BeforeFunction(in, uid, nil)
 }
 
 // markedResult is a result that has a revision mark whether or not the program wants one.

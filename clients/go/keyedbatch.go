@@ -28,7 +28,7 @@ func (b *KeyedBatch[T]) Use(i int) { b.batch.Use(i) }
 // ProcessBatch applies fn to the values of a keyed stream in batches. Each batch holds the values that were read together. After
 // another keyed operator in the same chain, each batch has one value. See [Map] for how functions are run.
 func ProcessBatch[K Key, IN, OUT any](s *KeyedStream[K, IN], uid string, fn KeyedBatchFunction[IN, OUT]) *DataStream[OUT] {
-	return &DataStream[OUT]{chain.Operate(heldInput(s, uid), uid, "KeyedBatchProcess", fn, func(fn KeyedBatchFunction[IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {
+	return &DataStream[OUT]{chain.Operate(heldInput(s.input(), uid), uid, "KeyedBatchProcess", fn, func(fn KeyedBatchFunction[IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {
 		c, current := &chain.Collector[OUT]{Emit: out, Here: here}, new(KeyedBatch[IN])
 		return chain.Handler[IN]{Batch: func(b *chain.Batch[IN]) error {
 			current.batch = b

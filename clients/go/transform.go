@@ -16,7 +16,7 @@ func ofKind[T any](kind holdfastv1.FunctionKind, s *chain.Stream[T]) *DataStream
 // If fn is a pointer to a struct, each attempt of each subtask gets its own shallow copy, so Open can safely set its fields. On a
 // stream without keys, fn may run several records ahead of the downstream operators, so it should have no side effects.
 func Map[IN, OUT any](s Stream[IN], uid string, fn MapFunction[IN, OUT]) *DataStream[OUT] {
-	out := chain.Transform(functionInput(s, uid), uid, "Map", fn, mapping[IN, OUT])
+	out := chain.Transform(functionInput(s.input(), uid), uid, "Map", fn, mapping[IN, OUT])
 	out.Node.Single = true
 	return ofKind(holdfastv1.FunctionKind_FUNCTION_KIND_MAP, out)
 }
@@ -34,7 +34,7 @@ func mapping[IN, OUT any](fn MapFunction[IN, OUT], out chain.Emitter[OUT], here 
 
 // Filter keeps the values for which fn returns true. See [Map] for how functions are run.
 func Filter[T any](s Stream[T], uid string, fn FilterFunction[T]) *DataStream[T] {
-	kept := chain.Transform(functionInput(s, uid), uid, "Filter", fn, func(fn FilterFunction[T], out chain.Emitter[T], here chain.Place) func(T) error {
+	kept := chain.Transform(functionInput(s.input(), uid), uid, "Filter", fn, func(fn FilterFunction[T], out chain.Emitter[T], here chain.Place) func(T) error {
 		return func(v T) error {
 			here.Enter()
 			keep, err := fn.Filter(v)
@@ -50,7 +50,7 @@ func Filter[T any](s Stream[T], uid string, fn FilterFunction[T]) *DataStream[T]
 
 // FlatMap applies fn to each value; fn emits any number of results. See [Map] for how functions are run.
 func FlatMap[IN, OUT any](s Stream[IN], uid string, fn FlatMapFunction[IN, OUT]) *DataStream[OUT] {
-	return ofKind(holdfastv1.FunctionKind_FUNCTION_KIND_MAP, chain.Transform(functionInput(s, uid), uid, "FlatMap", fn, flatMapping[IN, OUT]))
+	return ofKind(holdfastv1.FunctionKind_FUNCTION_KIND_MAP, chain.Transform(functionInput(s.input(), uid), uid, "FlatMap", fn, flatMapping[IN, OUT]))
 }
 
 func flatMapping[IN, OUT any](fn FlatMapFunction[IN, OUT], out chain.Emitter[OUT], here chain.Place) func(IN) error {
@@ -65,7 +65,7 @@ func flatMapping[IN, OUT any](fn FlatMapFunction[IN, OUT], out chain.Emitter[OUT
 // functions are run.
 func Process[K Key, IN, OUT any](s *KeyedStream[K, IN], uid string, fn KeyedProcessFunction[K, IN, OUT]) *DataStream[OUT] {
 	selector := s.keyed.Selector
-	return &DataStream[OUT]{chain.Operate(functionInput(s, uid), uid, "KeyedProcess", fn, func(fn KeyedProcessFunction[K, IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {
+	return &DataStream[OUT]{chain.Operate(functionInput(s.input(), uid), uid, "KeyedProcess", fn, func(fn KeyedProcessFunction[K, IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {
 		c := &chain.Collector[OUT]{Emit: out, Here: here}
 		return chain.Handler[IN]{Timer: timerHandler[K](fn, c), Value: func(v IN) error {
 			c.Begin()
