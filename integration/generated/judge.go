@@ -111,7 +111,9 @@ func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals) (problems []strin
 	}
 	expect("skipped", skipped, x.want.Skipped)
 	expect("dead-lettered", deadLettered, x.want.DeadLettered)
-	if !x.Job.Hasty && !slices.ContainsFunc(x.Job.Nodes, func(n job.Node) bool { return n.Lateness+n.Early > 0 }) {
+	// In default time a session still takes records, as revisions, while the watermark stands at its last millisecond.
+	revises := func(n job.Node) bool { return n.Lateness+n.Early > 0 || n.Gap > 0 && !x.Job.Strict }
+	if !x.Job.Hasty && !slices.ContainsFunc(x.Job.Nodes, revises) {
 		expect("revised results", revised, 0)
 	}
 	if !x.Job.Hasty && !x.Job.Table {
