@@ -48,8 +48,8 @@ type Timer struct {
 	Kind   TimerKind
 	Domain slot.Domain
 	Time   int64
-	// Subject is the start of the window, or the timestamp of the values, that the timer is about. Without HasSubject, the timer is
-	// about the whole key.
+	// Subject is a number by which the operator finds what the timer is about, such as the start of a window. Without HasSubject, the
+	// timer is about the whole key.
 	Subject    int64
 	HasSubject bool
 	// Pack identifies the pack of a PackTimer.

@@ -16,7 +16,7 @@ import (
 func Combine[T, ACC, OUT any](n *chain.Node, plan Plan, fn aggregate.Function[T, ACC, OUT]) {
 	a := plan.Assigner
 	codec, err := statecodec.New[ACC]()
-	if err != nil || !aggregate.Commutes(fn) || a.kind == byCount || a.processing {
+	if err != nil || !aggregate.Commutes(fn) || a.kind != byTime && a.kind != bySession || a.processing {
 		return
 	}
 	d := a.definition()
