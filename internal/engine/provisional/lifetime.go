@@ -189,7 +189,7 @@ func (l *Lifetime) Keep(closed ClosedState) error {
 	if closed.count == 0 {
 		return nil
 	}
-	if closed.count > mostClosed || l.op.Runtime.CheckValueBytes(2*closed.bytes) != nil {
+	if closed.count > mostClosed || l.op.Runtime.CheckPieced(2*closed.bytes) != nil {
 		l.op.Runtime.StateNearLimit()
 	}
 	return l.WakeAtExpiry(closed.first)
