@@ -47,8 +47,8 @@ func (f *finders) start(ctx context.Context, r *reader, ask *holdfastv1.Discover
 	one := &finder{cancel}
 	f.running[id] = one
 	go func() {
-		defer f.done(id, one)
 		found := r.session.discover(ctx, src, ask)
+		f.done(id, one) // before the answer, because the host may ask again as soon as it has that
 		if found == nil {
 			return
 		}
