@@ -306,8 +306,12 @@ func TestFollow_LifeOfASlot(t *testing.T) {
 	cli.Must("resume", jobName, "--accept-gap")
 	r.awaitCopy("untyped")
 
+	afterTakeOver := r.number("SELECT pg_current_wal_lsn() - '0/0'")
 	r.db.Query(t, "INSERT INTO accounts (n) VALUES (3)")
 	r.awaitCopy("untyped")
+	await.Until(t, harness.Patience(), "the slot to pass the position of the take-over", func() bool {
+		return r.number("SELECT min(confirmed_flush_lsn - '0/0') FROM pg_replication_slots") > afterTakeOver
+	})
 	if out, errs, _ := cli.Run("rollback", jobName, "--from-take-over"); !strings.Contains(out+errs, "suspended with a gap") {
 		t.Errorf("going back to older state printed %q, want an announcement of the gap", out+errs)
 	}
