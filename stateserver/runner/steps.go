@@ -133,7 +133,7 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 	return []*stream{b.graph.Final(step, in, d.of("longest_wait_ms", f.GetLongestWaitMs()))}, d.err
 }
 
-// withHolds returns the arguments of a function, behind holds if the function is keyed or asynchronous.
+// withHolds returns the arguments of a function, and adds holds before a keyed or asynchronous function.
 func (b *planner) withHolds(s *simplev1.Step, uid string, arguments []chain.Input[row]) []chain.Input[row] {
 	if !b.env.Holds || !slices.ContainsFunc(s.GetInputs(), isKeyed) && s.GetFunction().GetCapacity() == 0 {
 		return arguments

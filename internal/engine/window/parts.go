@@ -97,7 +97,7 @@ func (f PartFormat) appendBounds(dst []byte, w Window, expired bool) []byte {
 	return f.append(dst, bounds)
 }
 
-// isExpired reports whether stored bounds are those of an expired session.
+// isExpired reports whether stored bounds belong to an expired session.
 func (PartFormat) isExpired(bounds Part) bool { return bounds.unreported }
 
 const sessionFields = 2
