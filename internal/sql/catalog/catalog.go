@@ -1,0 +1,59 @@
+// Package catalog defines what the planner asks about the world outside a script.
+package catalog
+
+import (
+	"context"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Catalog reaches databases and files with the permissions of the job that is being planned. It changes nothing.
+type Catalog interface {
+	// Database connects with the properties of the connector `postgres`. The Catalog closes the connection.
+	Database(ctx context.Context, properties map[string]string) (Database, error)
+	// FileColumns infers the columns of the files that a source of the connector `filesystem` would read.
+	FileColumns(ctx context.Context, source *planv1.Connector) ([]*planv1.Column, error)
+}
+
+// Database is the catalog of one PostgreSQL database. Names have no quotes, and an empty schema stands for the search path.
+type Database interface {
+	// Info describes the database and its session.
+	Info() Info
+	// Table returns a table or view, or nil if there is none.
+	Table(ctx context.Context, schema, name string) (*Table, error)
+	// TableNames lists the tables and views of a schema.
+	TableNames(ctx context.Context, schema string) ([]string, error)
+	// Enum returns an enum type, or nil if there is none.
+	Enum(ctx context.Context, schema, name string) (*planv1.Type, error)
+}
+
+// Info describes a database.
+type Info struct {
+	// Identity is equal for two connections exactly if they reach the same database.
+	Identity string
+	// Schema is the schema in which CREATE puts a name that has none.
+	Schema  string
+	Session *planv1.Session
+}
+
+// Table is a table or a view.
+type Table struct {
+	Schema, Name string
+	Columns      []*planv1.Column
+	// Key has the columns by which changes identify a row. They are unique and not null.
+	Key []uint32
+	// PrimaryKey has the columns of the primary key.
+	PrimaryKey []uint32
+	// Definition is the query of a view, in which all names of tables have their schema.
+	Definition string
+	// Unfollowable says why the table's changes cannot be read, and what to do. It is empty if they can.
+	Unfollowable string
+	// LacksIdentity is set if the table has neither a Key nor REPLICA IDENTITY FULL, so that only its inserts can be read.
+	LacksIdentity bool
+	// Unreadable says by name why the changes of a column cannot be read.
+	Unreadable map[string]string
+	// Generated maps the name of each generated column to its expression.
+	Generated map[string]string
+	// Job is the name of the job that has created the table for a materialized view, or empty.
+	Job string
+}
