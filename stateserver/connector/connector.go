@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
@@ -27,6 +28,9 @@ type Spec struct {
 	Owner Owner
 	// Joins returns the source's part in the table joins of the job with the given id. It is nil unless the source is opened for a job.
 	Joins func(jobID string) Joins
+	// SQL is the operator of the source, or the gate of the sink, in the plan of a SQL job. It is set only for Open and Probe, and is nil
+	// for a program.
+	SQL *planv1.Operator
 }
 
 // Joins says how a source keeps its records in order with those of other sources, which may read the same database.
