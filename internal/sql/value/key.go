@@ -1,0 +1,125 @@
+package value
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/bits"
+	"slices"
+	"strings"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// The first bytes of keys. Only NULL begins with the lowest or the highest byte, also in descending order.
+const (
+	keyNullFirst = 0x00
+	keyMiddle    = 0x80
+	keyNullLast  = 0xff
+)
+
+// AppendKey appends bytes that are equal exactly for values that GROUP BY puts together. No key is a prefix of another, and all integer
+// types have the same keys, as have both floats. The format is stored.
+func AppendKey(dst []byte, t *planv1.Type, v Value) []byte {
+	switch v.form {
+	case formNull:
+		return append(dst, keyNullFirst)
+	case formInt:
+		return appendIntKey(dst, v.n)
+	case formFloat:
+		ordered := uint64(v.n) | 1<<63
+		if v.Float() < 0 {
+			ordered = ^uint64(v.n)
+		}
+		return binary.BigEndian.AppendUint64(append(dst, keyMiddle), ordered)
+	case formInterval:
+		days, micros := v.Interval().Span()
+		return appendIntKey(appendIntKey(dst, days), micros)
+	case formText:
+		switch t.GetKind() {
+		case planv1.Kind_KIND_CHAR:
+			return appendTextKey(dst, Unpadded(v.s))
+		case planv1.Kind_KIND_JSONB:
+			return appendTextKey(dst, JSONB(v.s).Normalized())
+		}
+		return appendTextKey(dst, v.s)
+	}
+	return appendNumericKey(dst, v)
+}
+
+// AppendSortKey is like AppendKey, and the bytes also sort as PostgreSQL sorts the values. Text sorts by its bytes, and jsonb in an
+// order of no meaning. The only error is that of LabelIndex.
+func AppendSortKey(dst []byte, k *planv1.SortKey, v Value) ([]byte, error) {
+	switch {
+	case v.IsNull() && k.NullsFirst:
+		return append(dst, keyNullFirst), nil
+	case v.IsNull():
+		return append(dst, keyNullLast), nil
+	case k.Type.GetKind() == planv1.Kind_KIND_ENUM:
+		index, err := LabelIndex(k.Type, v)
+		if err != nil {
+			return dst, err
+		}
+		v = Int(int64(index))
+	}
+	start := len(dst)
+	dst = AppendKey(dst, k.Type, v)
+	if k.Descending {
+		invert(dst[start:])
+	}
+	return dst, nil
+}
+
+// LabelIndex returns the place of an enum's label. It fails for a label that the type did not have when the job was planned.
+func LabelIndex(t *planv1.Type, v Value) (int, error) {
+	index := slices.Index(t.Labels, v.s)
+	if index < 0 {
+		return 0, Errorf(CodeSyntax, "invalid input value for enum %s: %s; if the label is newer than the job, use --rebuild", t.Name, Quote(v.s))
+	}
+	return index, nil
+}
+
+func invert(key []byte) {
+	for i := range key {
+		key[i] = ^key[i]
+	}
+}
+
+// appendIntKey appends a byte for the sign and the length, and then the significant bytes.
+func appendIntKey(dst []byte, n int64) []byte {
+	length := (bits.Len64(uint64(n^n>>63)) + 7) / 8
+	dst = append(dst, byte(keyMiddle+length)^byte(n>>63))
+	for shift := 8 * (length - 1); shift >= 0; shift -= 8 {
+		dst = append(dst, byte(n>>shift))
+	}
+	return dst
+}
+
+// appendTextKey writes a zero byte as 00 ff, and the end as 00 00.
+func appendTextKey(dst []byte, text string) []byte {
+	dst = append(dst, keyMiddle)
+	for {
+		zero := strings.IndexByte(text, 0)
+		if zero < 0 {
+			return append(append(dst, text...), 0, 0)
+		}
+		dst = append(append(dst, text[:zero]...), 0, 0xff)
+		text = text[zero+1:]
+	}
+}
+
+// appendNumericKey appends the sign, the exponent, the digits without trailing zeros, and a zero byte.
+func appendNumericKey(dst []byte, v Value) []byte {
+	dst = append(dst, byte(keyMiddle+v.Sign()+v.specialRank()))
+	if v.IsSpecial() || v.n == 0 {
+		return dst
+	}
+	var buffer [20]byte
+	digits := v.AppendDigits(buffer[:0])
+	start := len(dst)
+	dst = appendIntKey(dst, int64(len(digits)-v.Scale()))
+	dst = append(append(dst, bytes.TrimRight(digits, "0")...), 0)
+	if v.n < 0 {
+		invert(dst[start:])
+	}
+	return dst
+}

@@ -1,0 +1,56 @@
+package value
+
+import (
+	"cmp"
+	"strings"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Session has the settings on which values depend. It is read-only, and so safe for concurrent use.
+type Session struct {
+	Zone *Zone
+	// Collation is the default collation.
+	Collation *planv1.Collation
+	// Version is the major version of PostgreSQL whose behaviour counts.
+	Version int
+	// ISODates is set if PostgreSQL would print dates as AppendText does.
+	ISODates      bool
+	IntervalStyle string
+	// dateOrder is MDY, DMY or YMD.
+	dateOrder string
+}
+
+// defaultVersion counts for plans without a database. Stored plans depend on it.
+const defaultVersion = 15
+
+// NewSession returns the session of a plan. A nil argument gives the defaults.
+func NewSession(settings *planv1.Session) (*Session, error) {
+	zone, err := sessionZone(cmp.Or(settings.GetTimeZone(), "UTC"))
+	if err != nil {
+		return nil, err
+	}
+	s := &Session{
+		Zone:          zone,
+		Collation:     cmp.Or(settings.GetCollation(), &planv1.Collation{Name: "C.UTF-8", Provider: "c", Collate: "C.UTF-8", Ctype: "C.UTF-8"}),
+		Version:       cmp.Or(int(settings.GetServerVersion()/10000), defaultVersion),
+		ISODates:      true,
+		IntervalStyle: cmp.Or(strings.ToLower(settings.GetIntervalStyle()), "postgres"),
+		dateOrder:     "MDY",
+	}
+	for word := range strings.SplitSeq(strings.ToUpper(settings.GetDateStyle()), ",") {
+		switch word = strings.TrimSpace(word); word {
+		case "", "ISO":
+		case "SQL", "POSTGRES", "GERMAN":
+			s.ISODates = false
+		case "MDY", "DMY", "YMD":
+			s.dateOrder = word
+		default:
+			return nil, Errorf(CodeInvalidParameter, `the date style must be like "ISO, MDY", got %s`, Quote(settings.GetDateStyle()))
+		}
+	}
+	return s, nil
+}
+
+// InfiniteIntervals reports whether the session's version of PostgreSQL has infinite intervals.
+func (s *Session) InfiniteIntervals() bool { return s.Version >= 17 }
