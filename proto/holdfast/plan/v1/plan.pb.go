@@ -1327,8 +1327,12 @@ type Relation struct {
 	// The columns of the key. A changing relation without a key is a bag.
 	Key []uint32 `protobuf:"varint,4,rep,packed,name=key,proto3" json:"key,omitempty"`
 	// If set, the relation is read by exactly one Table operator, through an input without steps.
-	Changes       bool   `protobuf:"varint,5,opt,name=changes,proto3" json:"changes,omitempty"`
-	Values        []*Row `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
+	Changes bool   `protobuf:"varint,5,opt,name=changes,proto3" json:"changes,omitempty"`
+	Values  []*Row `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
+	// Set for a table of PostgreSQL without a key and without REPLICA IDENTITY FULL, which is declared to have only inserts.
+	InsertsOnly bool `protobuf:"varint,7,opt,name=inserts_only,json=insertsOnly,proto3" json:"inserts_only,omitempty"`
+	// The generated columns that the plan computes itself, each with the expression that the catalog gave.
+	Generated     map[string]string `protobuf:"bytes,8,rep,name=generated,proto3" json:"generated,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1401,6 +1405,20 @@ func (x *Relation) GetChanges() bool {
 func (x *Relation) GetValues() []*Row {
 	if x != nil {
 		return x.Values
+	}
+	return nil
+}
+
+func (x *Relation) GetInsertsOnly() bool {
+	if x != nil {
+		return x.InsertsOnly
+	}
+	return false
+}
+
+func (x *Relation) GetGenerated() map[string]string {
+	if x != nil {
+		return x.Generated
 	}
 	return nil
 }
@@ -2169,14 +2187,19 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\tconnector\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\tconnector\x126\n" +
 	"\bencoding\x18\x02 \x01(\x0e2\x1a.holdfast.plan.v1.EncodingR\bencoding\x128\n" +
 	"\trelations\x18\x03 \x03(\v2\x1a.holdfast.plan.v1.RelationR\trelations\x12\x18\n" +
-	"\abounded\x18\x04 \x01(\bR\abounded\"\xc5\x01\n" +
+	"\abounded\x18\x04 \x01(\bR\abounded\"\xef\x02\n" +
 	"\bRelation\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
 	"\acolumns\x18\x03 \x03(\v2\x18.holdfast.plan.v1.ColumnR\acolumns\x12\x10\n" +
 	"\x03key\x18\x04 \x03(\rR\x03key\x12\x18\n" +
 	"\achanges\x18\x05 \x01(\bR\achanges\x12-\n" +
-	"\x06values\x18\x06 \x03(\v2\x15.holdfast.plan.v1.RowR\x06values\"\a\n" +
+	"\x06values\x18\x06 \x03(\v2\x15.holdfast.plan.v1.RowR\x06values\x12!\n" +
+	"\finserts_only\x18\a \x01(\bR\vinsertsOnly\x12G\n" +
+	"\tgenerated\x18\b \x03(\v2).holdfast.plan.v1.Relation.GeneratedEntryR\tgenerated\x1a<\n" +
+	"\x0eGeneratedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\a\n" +
 	"\x05Table\"\xbf\x01\n" +
 	"\x04Join\x12.\n" +
 	"\x04left\x18\x01 \x01(\v2\x1a.holdfast.plan.v1.JoinSideR\x04left\x120\n" +
@@ -2281,7 +2304,7 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),             // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),         // 1: holdfast.plan.v1.Encoding
@@ -2311,6 +2334,7 @@ var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(*Gate)(nil),          // 25: holdfast.plan.v1.Gate
 	(*Result)(nil),        // 26: holdfast.plan.v1.Result
 	nil,                   // 27: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                   // 28: holdfast.plan.v1.Relation.GeneratedEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	10, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
@@ -2341,29 +2365,30 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	16, // 25: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
 	9,  // 26: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
 	13, // 27: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	19, // 28: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	19, // 29: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	7,  // 30: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	7,  // 31: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	18, // 32: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	6,  // 33: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	22, // 34: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	6,  // 35: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	6,  // 36: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	6,  // 37: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	23, // 38: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	23, // 39: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	2,  // 40: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	14, // 41: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 42: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	26, // 43: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	9,  // 44: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	23, // 45: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	46, // [46:46] is the sub-list for method output_type
-	46, // [46:46] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	28, // 28: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	19, // 29: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	19, // 30: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	7,  // 31: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	7,  // 32: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	18, // 33: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	6,  // 34: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	22, // 35: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	6,  // 36: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	6,  // 37: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	6,  // 38: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	23, // 39: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	23, // 40: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	2,  // 41: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	14, // 42: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 43: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	26, // 44: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	9,  // 45: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	23, // 46: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	47, // [47:47] is the sub-list for method output_type
+	47, // [47:47] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -2399,7 +2424,7 @@ func file_holdfast_plan_v1_plan_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
