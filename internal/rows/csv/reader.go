@@ -221,6 +221,14 @@ func (r *reader) learnSpellings(records []record) {
 	}
 }
 
+// Names returns the names of the columns that the reader takes from the file, even if the file has no rows.
+func (r *reader) Names() (names []string) {
+	for _, c := range r.columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
 // Inferred implements rows.Inferrer.
 func (r *reader) Inferred() string {
 	if r.columns == nil {
