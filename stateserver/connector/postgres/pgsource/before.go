@@ -47,7 +47,7 @@ const mostNamedParts = 5
 // noticeMixedIdentity points out a partitioned table in which only some parts log former rows.
 func (r *reader) noticeMixedIdentity(t *table) {
 	lacking := t.withoutFormerRows()
-	if len(lacking) == 0 || len(lacking) == len(t.Parts) || r.Emit == emitInserts || r.bounded() || !t.allowsFull() {
+	if len(lacking) == 0 || len(lacking) == len(t.Parts) || r.Emit == emitInserts || r.bounded() || r.forSQL() || !t.allowsFull() {
 		return
 	}
 	text := fmt.Sprintf("some updates and deletes of %s have no `before`, because the table and each of its partitions need the replica identity "+

@@ -32,10 +32,15 @@ type table struct {
 	Grown bool
 	// Types holds the labels of the enums and the composite types that the columns have, at any depth.
 	Types []typeMark
+	// `plan` is nil unless a SQL job reads the table. Edits counts updates and deletes, if that job expects only inserts.
+	plan  *planned
+	Edits int64
+	// `labels` has the present labels of the enum columns that a SQL job uses.
+	labels map[string][]string
 }
 
 // A typeMark stands for a part of a type that can be altered so that stored values get another text.
-type typeMark struct{ Column, Type, ID, Version string }
+type typeMark struct{ Column, Type, OID, ID, Version string }
 
 type column struct {
 	Name   string
@@ -116,7 +121,7 @@ SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relk
 					AND CASE p.relreplident WHEN 'd' THEN x.indisprimary WHEN 'i' THEN x.indisreplident END ORDER BY place),
 			'logged', p.relpersistence = 'p' AND p.relkind IN ('r', 'p'), 'rows', CASE p.relkind WHEN 'r' THEN greatest(p.reltuples, 0) END)
 		FROM tree JOIN pg_class p ON p.oid = tree.oid ORDER BY depth, p.oid) AS parts,
-	ARRAY(SELECT json_build_object('column', attname, 'type', type::regtype::text, 'id', id, 'version', version) FROM used, LATERAL (
+	ARRAY(SELECT json_build_object('column', attname, 'type', type::regtype::text, 'oid', type::text, 'id', id, 'version', version) FROM used, LATERAL (
 		SELECT 'e' || e.oid, e.xmin::text FROM pg_enum e WHERE enumtypid = type
 		UNION ALL SELECT 'c' || type, string_agg(a.attnum || ':' || a.atttypid, ',' ORDER BY a.attnum)
 		FROM pg_type t JOIN pg_attribute a ON a.attrelid = typrelid WHERE t.oid = type AND a.attnum > 0 HAVING count(*) > 0) m (id, version)) AS types
@@ -125,6 +130,9 @@ LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary`
 
 // describe reads a table from the catalog, and checks that the source can read the table.
 func (c *config) describe(ctx context.Context, db *session, name string) (*table, error) {
+	if c.forSQL() {
+		return c.describePlanned(ctx, db, name)
+	}
 	var t table
 	err := db.get(ctx, &t, tableQuery, postgres.TableNames(name)...)
 	switch {

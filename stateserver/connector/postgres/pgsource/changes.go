@@ -28,6 +28,8 @@ type change struct {
 	// `continued` is set if the next change belongs to the same event, so that no checkpoint may fall between them.
 	continued bool
 	fetched   bool
+	// `moved` is set for an update of the key in a SQL job.
+	moved bool
 }
 
 // receiveChanges fills r.pending with the next changes of the slot.
@@ -36,6 +38,7 @@ func (r *reader) receiveChanges(ctx context.Context, limit int, until lsn) error
 	clear(d.events)
 	clear(r.room)
 	d.events, d.bytes, d.limit, d.until, d.partial = d.events[:0], 0, limit, until, false
+	d.beganInside = d.current.Commit != 0
 	if err := r.stream.receive(d); errors.Is(err, errDiverged) {
 		return r.diverge(r.lostHistory())
 	} else if mayLast(err) {
@@ -68,6 +71,9 @@ func (r *reader) split(ctx context.Context, e *event) (err error) {
 	if _, known := r.shapes[t.given].Parts[e.partition]; e.partition != 0 && !known && !settled && t.partitioned() {
 		r.setShape(t.given, r.shapes[t.given].withPartition(e.partition, partMark{}))
 		t.Grown = true
+	}
+	if r.forSQL() {
+		return r.splitPlanned(ctx, e)
 	}
 	t.noteWriter(e, r.shapes[t.given])
 	if e.kind == pglogrepl.MessageTypeTruncate {
@@ -201,6 +207,9 @@ func (r *reader) emitChanges(ctx context.Context, b *source.Batch, limit int) er
 		if r.pending[0].continued {
 			n = 2
 		}
+		if n == 2 && r.forSQL() {
+			r.joinMove(&r.pending[0], &r.pending[1])
+		}
 		if last := &r.pending[n-1]; last.op != 0 || r.pending[0].op != 0 {
 			if may, err := r.mayEmit(ctx, last.in.Commit+1, b.Len() == 0); !may {
 				return err
@@ -232,6 +241,9 @@ func (r *reader) emitChanges(ctx context.Context, b *source.Batch, limit int) er
 func (r *reader) emitChange(b *source.Batch, c *change) error {
 	if c.op == 0 {
 		return nil
+	}
+	if r.forSQL() {
+		return r.emitPlanned(b, c)
 	}
 	if r.Emit == emitInserts && c.kind != pglogrepl.MessageTypeInsert {
 		what, property, choice := "updated", "on-update", r.OnUpdate

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pglogrepl"
-
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
@@ -70,22 +68,31 @@ func (r *reader) awaited(t *followed) lsn {
 	return 0
 }
 
-// readChunk reads the next rows of a table into r.chunk, unless it gets no snapshot that counts.
-func (r *reader) readChunk(ctx context.Context, t *followed) error {
-	seen, err := r.db.begin(ctx)
+// beginReading starts a transaction for reading a table. It returns nil if it gets no snapshot that counts.
+func (r *reader) beginReading(ctx context.Context, db *session, t *followed) (*snapshot, error) {
+	seen, err := db.begin(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if !r.counts(seen) {
 		r.nextChunk = time.Now().Add(chunkPause)
-		return r.db.commit(ctx)
+		return nil, db.commit(ctx)
 	}
 	// The catalog is read with the same snapshot, or the rows could lack a column whose changes were dropped.
-	now, err := r.describe(ctx, r.db, t.given)
-	if err == nil {
-		err = r.update(ctx, t, now)
-	}
+	now, err := r.describe(ctx, db, t.given)
 	if err != nil {
+		return nil, err
+	}
+	return seen, r.update(ctx, t, now)
+}
+
+// readChunk reads the next rows of a table into r.chunk, unless it gets no snapshot that counts.
+func (r *reader) readChunk(ctx context.Context, t *followed) error {
+	if len(t.Key) == 0 {
+		return r.beginScan(ctx, t)
+	}
+	seen, err := r.beginReading(ctx, r.db, t)
+	if seen == nil || err != nil {
 		return err
 	}
 	c := &r.chunk
@@ -100,7 +107,7 @@ func (r *reader) readChunk(ctx context.Context, t *followed) error {
 	if err := r.db.finish(ctx, t); err != nil {
 		return err
 	}
-	if c.whole { // a bounded source has no later look at the catalog
+	if c.whole && !r.forSQL() { // a bounded source has no later look at the catalog
 		err = r.checkCatalog(ctx)
 	}
 	if err == nil && (!r.bounded() || c.needs != 0) {
@@ -120,11 +127,15 @@ func (r *reader) counts(seen *snapshot) bool {
 	case r.horizon != nil && seen.Min.precedes(*r.horizon):
 		r.waits = olderTransaction(seen.Min)
 	case len(r.passed) > 0:
-		r.waits = fmt.Sprintf("the committed transaction %d is not visible yet, probably because it waits for a synchronous standby", r.passed[0])
+		r.waits = invisibleTransaction(r.passed[0])
 	default:
 		r.waits, r.horizon = "", nil
 	}
 	return r.waits == ""
+}
+
+func invisibleTransaction(x xid) string {
+	return fmt.Sprintf("the committed transaction %d is not visible yet, probably because it waits for a synchronous standby", x)
 }
 
 func olderTransaction(x xid) string {
@@ -134,11 +145,7 @@ func olderTransaction(x xid) string {
 // readRows runs the query of a chunk.
 func (r *reader) readRows(ctx context.Context, t *followed) error {
 	c, l, limit := &r.chunk, t.current, min(t.chunkRows, r.ChunkRows)
-	row := make(tuple, len(l.columns))
-	names := make([]string, len(l.columns))
-	for i, name := range l.columns {
-		row[i], names[i] = &pglogrepl.TupleDataColumn{}, quote(name)
-	}
+	row, names := l.blankRow()
 	joined := len(r.joins.tables) > 0
 	if joined {
 		names = append(names, t.xmin())
@@ -160,12 +167,7 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 		if joined && !r.joins.isSettled(values[len(row)]) {
 			c.needs, c.unsettled = c.snapshot.End, c.unsettled+1
 		}
-		for i, v := range values[:len(row)] {
-			row[i].DataType, row[i].Data = pglogrepl.TupleDataTypeText, v
-			if v == nil {
-				row[i].DataType = pglogrepl.TupleDataTypeNull
-			}
-		}
+		row.set(values)
 		illegible = cmp.Or(illegible, l.illegibleKey(row))
 		rec := l.record(c.text, op, row, before, row, now)
 		c.text, rec.text = rec.text, nil
@@ -180,6 +182,11 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 	if illegible != "" {
 		return needsUser("a row of %s has text that is not UTF-8 in the column %q of its key; correct the row, and run `holdfast resume %s`",
 			t.Name, illegible, r.spec.Owner.JobName)
+	}
+	for i := 0; i < len(c.records) && r.forSQL(); i++ { // a SQL job cannot skip a row
+		if err := c.records[i].err; err != nil {
+			return err
+		}
 	}
 	c.whole = returned < limit && returned == len(c.records)
 	t.chunkRows = nextLimit(len(c.records), len(c.text), limit, r.ChunkRows)

@@ -58,12 +58,16 @@ type decoder struct {
 	until        lsn
 	// `partial` is set if a message has arrived that is not a keepalive.
 	partial bool
+	// If seeksCommits is set, a `receive` ends at a commit once it is half full, or if it has begun inside a transaction.
+	seeksCommits, beganInside bool
 }
 
 // patience implements listener.
 func (d *decoder) patience() time.Duration {
 	switch {
 	case len(d.events) >= d.limit || d.bytes >= batchBytes || d.until != 0 && d.at.Next >= d.until && !d.expects:
+		return 0
+	case d.seeksCommits && d.current.Commit == 0 && (d.beganInside || 2*len(d.events) >= d.limit || 2*d.bytes >= batchBytes):
 		return 0
 	case d.partial:
 		return gatherWait

@@ -35,6 +35,7 @@ const (
 	gapPartitionRemoved  source.Gap = "partition_removed"
 	gapPartitionRewrite  source.Gap = "partition_truncated"
 	gapNotInserted       source.Gap = "row_changed"
+	gapMisfit            source.Gap = "change_unusable"
 )
 
 // A gap is a reason why the job would miss changes.
@@ -58,6 +59,9 @@ func (e *gapError) Unwrap() error { return e.at }
 
 // suspend returns the error that suspends the job because of a gap, and names the user's choices.
 func (r *reader) suspend(g *gap) error {
+	if r.forSQL() {
+		return healing(g.what)
+	}
 	return r.suspendWith(g, fmt.Sprintf("%s (%s).", g.what, g.kind))
 }
 
@@ -114,7 +118,7 @@ func (r *reader) withState(err error) error {
 			return needsUser("%s", g.what)
 		}
 	}
-	if o, ok := errors.AsType[*obstacle](err); ok && o.gap != "" && !r.bounded() && r.formerShape(o.table) != nil {
+	if o, ok := errors.AsType[*obstacle](err); ok && o.gap != "" && !r.bounded() && !r.forSQL() && r.formerShape(o.table) != nil {
 		return r.suspendWith(&gap{kind: o.gap}, fmt.Sprintf("%s Changes may have been missed (%s). After that repair,", o.text, o.gap))
 	}
 	return err

@@ -23,6 +23,9 @@ func (r *reader) lacksValues(c *change) bool {
 	}
 	always := r.Unchanged == "fetch" || r.Unchanged == "auto" && r.fields != nil
 	needs := always || c.op == opCreate || c.table.Reading != nil && c.table.Reading.Again
+	if r.forSQL() { // the job has the values, unless the row has come from a key that the reading had not reached
+		needs = c.op == opCreate
+	}
 	return needs && slices.ContainsFunc(c.layout.fields, func(f field) bool { return f.absentIn(c.after) })
 }
 
@@ -37,7 +40,7 @@ func (r *reader) fetchValues(ctx context.Context) error {
 	var batch pgconn.Batch
 	for i := 0; i < len(r.pending) && len(changes) < r.fetchLimit; i++ {
 		c := &r.pending[i]
-		if !r.lacksValues(c) {
+		if !r.lacksValues(c) || r.forSQL() && i > 1 && r.pending[i-1].op != 0 { // joinMove may still find the values in the job
 			continue
 		}
 		if !seen.sees(c.xid) {
@@ -119,6 +122,10 @@ func (c *change) complete(values [][]byte) (size int) {
 // withoutRow handles a change whose row no longer exists, so that its values are gone for good. A later change deletes the row. The
 // change is dropped if a receiver would have to reject it without those values.
 func (r *reader) withoutRow(c *change) {
+	if r.forSQL() { // the job is held until that later change
+		c.complete(make([][]byte, len(c.missing())))
+		return
+	}
 	mayBeNew := c.op == opCreate || c.table.Reading != nil
 	if !slices.ContainsFunc(c.missing(), func(f field) bool { return f.required || mayBeNew && c.table.column(f.column).NotNull }) {
 		return

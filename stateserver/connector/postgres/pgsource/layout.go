@@ -9,10 +9,21 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
+	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 )
 
 // A tuple holds the values of a row as the server sends them.
 type tuple []*pglogrepl.TupleDataColumn
+
+// `set` gives the tuple the first values of a query's row.
+func (t tuple) set(values [][]byte) {
+	for i, v := range values[:len(t)] {
+		t[i].DataType, t[i].Data = pglogrepl.TupleDataTypeText, v
+		if v == nil {
+			t[i].DataType = pglogrepl.TupleDataTypeNull
+		}
+	}
+}
 
 // typeJSON marks a value of a tuple that is already in the form of rows.
 const typeJSON = 'j'
@@ -45,6 +56,8 @@ type layout struct {
 	// `moment` is the text of the time `micros`.
 	moment []byte
 	micros int64
+	// `sql` is the buffer for the records of a SQL job. It is nil for a program.
+	sql *sqltuple.Record
 }
 
 // A field is one column in a record.
@@ -71,8 +84,20 @@ func (l *layout) field(column string) *field {
 	return nil
 }
 
+// blankRow returns a tuple for the rows of a query, and the quoted columns that the query must select.
+func (l *layout) blankRow() (row tuple, names []string) {
+	for _, name := range l.columns {
+		row = append(row, &pglogrepl.TupleDataColumn{})
+		names = append(names, quote(name))
+	}
+	return row, names
+}
+
 // newLayout returns the layout for tuples with the given columns.
 func (r *reader) newLayout(ctx context.Context, t *table, columns []column) (*layout, error) {
+	if t.plan != nil {
+		return plannedLayout(t, columns), nil
+	}
 	l := &layout{sent: len(columns), key: make([]field, len(t.Key)), plain: r.Emit == emitInserts, table: t.Name, converter: &rows.Converter{Zone: r.Zone, IgnoreUnknown: true, FoldNames: true}}
 	l.timeProperty = r.EventTime
 	l.unchecked = lacksEncoding(r.db.pg)
@@ -205,6 +230,9 @@ type record struct {
 
 // `record` appends a change, or a plain row, to dst.
 func (l *layout) record(dst []byte, op byte, key, before, after tuple, micros int64) record {
+	if l.sql != nil { // only the rows of a chunk come here
+		return l.sqlRecord(dst, sqltuple.Insert, nil, after)
+	}
 	rec := record{start: len(dst)}
 	if l.plain {
 		dst = l.appendRow(dst, l.fields, after, l.rowOrigin, &rec)

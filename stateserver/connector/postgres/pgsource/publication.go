@@ -19,6 +19,10 @@ type publication struct {
 	LacksGenerated bool
 	// Members has an entry for each of the source's tables that is published.
 	Members map[uint32]member
+	// OnlyInserts is set if the publication has inserts and truncations, and nothing else.
+	OnlyInserts bool
+	// `names` lists the quoted publications that eachPublication has combined.
+	names []string
 }
 
 type member struct {
@@ -34,6 +38,7 @@ type member struct {
 const publicationQuery = `SELECT coalesce((SELECT substring(description FROM '^` + sameVersion + `([0-9/]+)$') FROM pg_description d
 		WHERE objoid = p.oid AND classoid = 'pg_publication'::regclass AND d.xmin = p.xmin), format('%s/%s', p.oid, p.xmin)) AS version,
 	pubinsert AND pubupdate AND pubdelete AND pubtruncate AS complete, to_json(p) ->> 'pubgencols' = 'n' AS lacksgenerated,
+	pubinsert AND pubtruncate AND NOT pubupdate AND NOT pubdelete AS onlyinserts,
 	pubviaroot AS viaroot, pg_has_role(pubowner, 'USAGE') AND ` + mayWrite + ` AS owned,
 	puballtables OR EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) WHERE relid <> ALL ($2::oid[])) AS shared,
 	(SELECT json_object_agg(c.oid, json_build_object(
@@ -58,6 +63,9 @@ func (c *config) readPublication(ctx context.Context, db *session, tables []*tab
 	if errors.Is(err, errNoRow) {
 		return p, nil
 	}
+	if c.publishesInserts {
+		p.Complete = p.OnlyInserts
+	}
 	return p, err
 }
 
@@ -68,9 +76,9 @@ func (c *config) checkMember(t *table, m member) error {
 	switch {
 	case m.Filtered:
 		return needsUserAfterGap(gapPublication, t, "the publication %s has only some rows of %s; filter them in the program, and run: %s", name, t.Name, all)
-	case m.Columns == nil:
+	case m.Columns == nil, c.forSQL() && t.plan == nil: // the planner has not chosen the columns yet
 		return nil
-	case c.fields == nil:
+	case c.fields == nil && !c.forSQL():
 		return needsUserAfterGap(gapPublication, t, "the publication %s has only some columns of %s; give the program's rows a type with those columns, or run: %s", name, t.Name, all)
 	}
 	for _, col := range t.Columns {
@@ -97,7 +105,10 @@ func (c *config) planPublication(ctx context.Context, db *session, s server, tab
 		return "", err
 	}
 	name, may := quote(c.publication()), c.Publication == "" && (p.Owned || p.Version == "" && s.MayCreate)
-	const options = "publish = 'insert, update, delete, truncate', publish_via_partition_root = true"
+	options := "publish = 'insert, update, delete, truncate', publish_via_partition_root = true"
+	if c.publishesInserts {
+		options = "publish = 'insert, truncate', publish_via_partition_root = true"
+	}
 	var missing []string
 	unpublished := tables[0]
 	for _, t := range tables {

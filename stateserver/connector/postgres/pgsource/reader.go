@@ -59,6 +59,9 @@ type reader struct {
 	fetchLimit    int
 	scratch       []byte
 	chunk         chunk
+	// Only a SQL job uses `scan` and `status`.
+	scan   scan
+	status status
 	// A chunk counts if its snapshot sees the transactions in `passed`, and all before `horizon`. See awaitOlderTransactions for firstHorizon.
 	passed                []xid
 	horizon, firstHorizon *xid
@@ -100,7 +103,12 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 	r.polling.Lock()
 	defer r.polling.Unlock()
 	defer r.publish()
-	err := r.step(ctx, b, limit)
+	step := r.step
+	if r.forSQL() {
+		step = r.stepPlanned
+		defer r.emitStatus(b)
+	}
+	err := step(ctx, b, limit)
 	if refusal, ok := errors.AsType[unpublishable](err); ok {
 		err = r.withdraw(ctx, r.db, refusal)
 	}
@@ -112,6 +120,8 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 		return nil
 	case errors.Is(err, errEnd):
 		return io.EOF
+	case r.heals(err):
+		return nil
 	case stopsJob(err) || errors.Is(err, source.ErrStateTooLarge):
 		r.disconnect()
 		return r.withState(err)
@@ -177,6 +187,8 @@ func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
 	switch err := r.announce(ctx); {
 	case err != nil:
 		return err
+	case r.scan.rows != nil:
+		return r.emitScan(ctx, b, limit)
 	case r.chunk.table != nil:
 		may, err := r.mayEmit(ctx, r.chunk.needs, true)
 		if may {
@@ -206,7 +218,7 @@ func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
 			return err
 		}
 	}
-	if err := r.receiveChanges(ctx, limit, until); err != nil {
+	if err := r.receiveChanges(ctx, limit, until); err != nil || r.status.doubts {
 		return err
 	}
 	return r.emitChanges(ctx, b, limit)
@@ -256,7 +268,8 @@ func (r *reader) checkCatalog(ctx context.Context) error {
 	}
 	var p publication
 	if !r.bounded() {
-		if p, err = r.readPublication(ctx, r.db, tables); err != nil {
+		p, err = r.eachPublication(tables, func(p share) (publication, error) { return p.readPublication(ctx, r.db, p.tables) })
+		if err != nil {
 			return err
 		}
 		if g := r.publicationGap(p); g != nil {
@@ -392,6 +405,8 @@ func (r *reader) disconnect() {
 	}
 	r.db, r.stream, r.decoder, r.pending, r.room, r.chunk, r.sample = nil, nil, nil, nil, nil, chunk{}, 0
 	r.joins = joins{tables: r.joins.tables}
+	r.scan.close()
+	r.status = status{op: r.status.op, text: r.status.text, unseen: r.status.unseen}
 }
 
 // Close implements [source.Reader].

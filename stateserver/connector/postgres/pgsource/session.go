@@ -36,6 +36,9 @@ func (c *config) connectionConfig() (*pgconn.Config, error) {
 		return nil, err
 	}
 	maps.Copy(pc.RuntimeParams, textForms)
+	if c.forSQL() {
+		pc.RuntimeParams["IntervalStyle"] = "postgres"
+	}
 	pc.RuntimeParams["application_name"] = c.name
 	pc.RuntimeParams["idle_in_transaction_session_timeout"] = idleLimit
 	// The user may be read-only.

@@ -37,9 +37,13 @@ func (c *config) checkServer(ctx context.Context, db *session) (s server, _ erro
 	case s.Version < oldestVersion:
 		return s, needsUser("the source needs PostgreSQL 13 or newer, but %s has version %d", c.database.Place(), s.Version/10000)
 	case s.WALLevel != "logical" && !c.bounded():
+		otherwise := ". A source that reads the table only once does not need this"
+		if c.forSQL() {
+			otherwise = ""
+		}
 		return s, needsUser("following a table needs wal_level logical, but %s has %s; %s and restart the server. Amazon RDS calls the setting "+
-			"rds.logical_replication, and Cloud SQL cloudsql.logical_decoding. A source that reads the table only once does not need this",
-			c.database.Place(), s.WALLevel, howToSet("wal_level", "logical"))
+			"rds.logical_replication, and Cloud SQL cloudsql.logical_decoding%s",
+			c.database.Place(), s.WALLevel, howToSet("wal_level", "logical"), otherwise)
 	}
 	return s, nil
 }
@@ -67,8 +71,15 @@ func (c *config) checkSetUp(ctx context.Context) error {
 		return err
 	}
 	hangUp(replication)
-	if _, err := c.planPublication(ctx, db, s, tables); err != nil {
+	_, err = c.eachPublication(tables, func(p share) (publication, error) {
+		_, err := p.planPublication(ctx, db, s, p.tables)
+		return publication{}, err
+	})
+	if err != nil {
 		return err
+	}
+	if c.forSQL() {
+		return c.checkSlots(ctx, db)
 	}
 	found, err := c.readSlot(ctx, db)
 	if err != nil || c.Slot == "" {
@@ -94,13 +105,13 @@ func (c *config) checkTable(t *table) error {
 	case t.Kind != "r" && !t.partitioned():
 		return needsUser("%s is a view, a foreign table or another relation that is not a table; name an ordinary or partitioned table", t.Name)
 	case t.Inherited:
-		return needsUser("other tables inherit from %s, so its queries return rows that are not its own; name those tables instead", t.Name)
+		return inheritedTable(t)
 	case len(t.Key) == 0:
 		return needsUserAfterGap(gapKey, t, "the table %s has no primary key, by which the source tells its rows apart; run: ALTER TABLE %[1]s ADD PRIMARY KEY (COLUMNS); "+
 			"or: ALTER TABLE %[1]s ADD COLUMN row_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY; "+
 			"or, for a unique index of NOT NULL columns: ALTER TABLE %[1]s REPLICA IDENTITY USING INDEX NAME;", t.Name)
 	case t.Policed:
-		return needsUser("row security would hide rows of %s from the source; as a superuser, run: ALTER ROLE %s BYPASSRLS;", t.Name, c.user())
+		return c.policedTable(t)
 	case c.bounded():
 		return nil
 	case t.Deferrable:
@@ -109,7 +120,7 @@ func (c *config) checkTable(t *table) error {
 	}
 	for _, p := range t.Parts {
 		if !p.Logged {
-			return needsUserAfterGap(gapRewritten, t, "the changes of %s are not in the write-ahead log; if it is an unlogged table, run: ALTER TABLE %[1]s SET LOGGED;", p.Name)
+			return unloggedPart(t, p)
 		}
 		if !p.logs(t.Key) {
 			identity := "DEFAULT"
@@ -118,10 +129,30 @@ func (c *config) checkTable(t *table) error {
 			}
 			return needsUserAfterGap(gapKey, t, "the replica identity of %s lacks the key (%s); run: ALTER TABLE %[1]s REPLICA IDENTITY %[3]s;", p.Name, t.keyList(), identity)
 		}
-		if i := slices.IndexFunc(t.Columns, func(c column) bool { return c.Virtual }); i >= 0 && p.identifiedBy(t.Columns[i].Name) {
-			return unpublishable{needsUserAfterGap(gapPublication, t, "PostgreSQL refuses the updates and deletes of a published table that has both the replica identity FULL and a "+
-				"virtual column, as %s has with %q; make the column STORED, or run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", p.Name, t.Columns[i].Name), t}
+		if err := t.checkVirtual(p); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func inheritedTable(t *table) error {
+	return needsUser("other tables inherit from %s, so its queries return rows that are not its own; name those tables instead", t.Name)
+}
+
+func (c *config) policedTable(t *table) error {
+	return needsUser("row security would hide rows of %s from the source; as a superuser, run: ALTER ROLE %s BYPASSRLS;", t.Name, c.user())
+}
+
+func unloggedPart(t *table, p part) error {
+	return needsUserAfterGap(gapRewritten, t, "the changes of %s are not in the write-ahead log; if it is an unlogged table, run: ALTER TABLE %[1]s SET LOGGED;", p.Name)
+}
+
+// checkVirtual refuses a part whose replica identity has a virtual column.
+func (t *table) checkVirtual(p part) error {
+	if i := slices.IndexFunc(t.Columns, func(c column) bool { return c.Virtual }); i >= 0 && p.identifiedBy(t.Columns[i].Name) {
+		return unpublishable{needsUserAfterGap(gapPublication, t, "PostgreSQL refuses the updates and deletes of a published table that has both the replica identity FULL and a "+
+			"virtual column, as %s has with %q; make the column STORED, or run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", p.Name, t.Columns[i].Name), t}
 	}
 	return nil
 }
@@ -133,6 +164,9 @@ func (c *config) wanted(column string) bool {
 
 // `reads` reports whether the source needs the values of a column.
 func (c *config) reads(t *table, column string) bool {
+	if t.plan != nil {
+		return t.plan.uses(column)
+	}
 	return c.wanted(column) || slices.Contains(t.Key, column) || slices.ContainsFunc(c.timeColumns(t), sameColumn(column))
 }
 

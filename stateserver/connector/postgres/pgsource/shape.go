@@ -16,6 +16,8 @@ type shape struct {
 	Parts   map[uint32]partMark   `json:"parts"`
 	// Types holds the versions of the table's type marks, by their ids.
 	Types map[string]string `json:"types"`
+	// Edits is as in `table`.
+	Edits int64 `json:"edits,omitempty"`
 }
 
 type columnMark struct {
@@ -31,6 +33,7 @@ type partMark struct {
 
 func shapeOf(t *table, member string) *shape {
 	s := &shape{OID: t.OID, Key: t.Key, Member: member, Columns: map[string]columnMark{}, Parts: map[uint32]partMark{}, Types: map[string]string{}}
+	s.Edits = t.Edits
 	for _, m := range t.Types {
 		s.Types[m.ID] = m.Version
 	}
@@ -67,6 +70,9 @@ func (c *config) compare(was *shape, t *table) *gap {
 		if version, known := was.Types[m.ID]; known && version != m.Version && c.reads(t, m.Column) {
 			return gapOf(gapType, "the type %s was altered, which changes values in the column %q of %s without changes of rows", m.Type, m.Column, t.Name)
 		}
+	}
+	if g := c.plannedGap(was, t); g != nil {
+		return g
 	}
 	altered := false
 	for _, col := range t.Columns {
@@ -115,6 +121,10 @@ func (s *shape) hasNumber(number int) bool {
 // altered. Without that, a new file comes from VACUUM FULL, CLUSTER or TRUNCATE, and the slot reports the last of these, except for a
 // partition.
 func (c *config) compareParts(was *shape, t *table, altered bool) *gap {
+	advice := "; the property on-truncate=ignore allows that"
+	if c.forSQL() {
+		advice = ""
+	}
 	removed := len(was.Parts)
 	for i, p := range t.Parts {
 		mark, known := was.Parts[p.OID]
@@ -129,11 +139,11 @@ func (c *config) compareParts(was *shape, t *table, altered bool) *gap {
 		case altered:
 			return gapOf(gapRewritten, "the table %s was rewritten after a change of its columns, which can change values without changes of rows", t.Name)
 		case i > 0 && c.OnTruncate != ignore:
-			return gapOf(gapPartitionRewrite, "the partition %s of %s was truncated or rewritten; the property on-truncate=ignore allows that", p.Name, t.Name)
+			return gapOf(gapPartitionRewrite, "the partition %s of %s was truncated or rewritten%s", p.Name, t.Name, advice)
 		}
 	}
 	if removed > 0 && c.OnTruncate != ignore {
-		return gapOf(gapPartitionRemoved, "a partition of %s was detached or dropped; the property on-truncate=ignore allows that", t.Name)
+		return gapOf(gapPartitionRemoved, "a partition of %s was detached or dropped%s", t.Name, advice)
 	}
 	return nil
 }

@@ -99,13 +99,17 @@ func (c *config) createSlot(ctx context.Context, db *session, version int, forme
 	}
 	err := db.get(ctx, &done, sql, c.name)
 	if hasCode(err, limitExceeded) {
-		return former, needsUser("all replication slots of %s are in use; drop one that pg_replication_slots lists and nobody needs, or raise the limit: "+
-			"%s and restart the server", c.database.Place(), howToSet("max_replication_slots", "NUMBER"))
+		return former, c.noFreeSlot()
 	}
 	if err != nil {
 		return former, err
 	}
 	return c.readSlot(ctx, db)
+}
+
+func (c *config) noFreeSlot() error {
+	return needsUser("all replication slots of %s are in use; drop one that pg_replication_slots lists and nobody needs, or raise the limit: "+
+		"%s and restart the server", c.database.Place(), howToSet("max_replication_slots", "NUMBER"))
 }
 
 // historyGap returns a gap if the server's log does not continue the log that the job has read (P4).

@@ -1,4 +1,4 @@
-// Package pgsource reads PostgreSQL's tables and follows their changes through a replication slot (rules P1 to P10 of DESIGN.md).
+// Package pgsource reads PostgreSQL's tables and follows their changes through a replication slot (rules P1 to P16 of DESIGN.md).
 package pgsource
 
 import (
@@ -60,6 +60,10 @@ type config struct {
 	fields rows.Columns
 	// `name` identifies the source in the database. It names the source's connections, and its own slot and publication.
 	name string
+	// `plans` has the tables of a SQL job, by their names in spec.Topics. It is nil for a program.
+	plans map[string]*planned
+	// publishesInserts is set in the copy that stands for a SQL job's second publication; see `shares`.
+	publishesInserts bool
 }
 
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
@@ -78,7 +82,12 @@ func parse(spec connector.Spec, env *connector.Env) (_ *config, err error) {
 	case c.Slot != "" && !slotName.MatchString(c.Slot):
 		return nil, errors.New("slot.name must have 1 to 63 lower-case letters, digits and underscores")
 	}
-	if c.fields, err = c.declaredFields(); err != nil {
+	if spec.SQL != nil {
+		err = c.takePlan(spec.SQL.GetSource())
+	} else {
+		c.fields, err = c.declaredFields()
+	}
+	if err != nil {
 		return nil, err
 	}
 	c.database, err = c.Parse()

@@ -44,6 +44,7 @@ type findings struct {
 // and after a gap that the user has accepted.
 func (r *reader) connect(ctx context.Context) (err error) {
 	var f findings
+	r.accepts = r.accepts || r.forSQL()
 	if r.db, err = r.dial(ctx); err != nil {
 		return err
 	}
@@ -64,7 +65,7 @@ func (r *reader) connect(ctx context.Context) (err error) {
 		err = r.adopt(ctx, &f)
 	}
 	if err == nil {
-		err = r.follow(ctx, replication, f.slot)
+		err = r.follow(ctx, replication, f.publication, f.slot)
 	}
 	if r.stream == nil {
 		hangUp(replication)
@@ -85,7 +86,11 @@ func (r *reader) inspect(ctx context.Context, replication *pgconn.PgConn, f *fin
 	if f.slot, err = r.freeSlot(ctx); err != nil {
 		return err
 	}
-	if f.publication, err = r.ensurePublication(ctx, r.db, f.server, f.tables); err != nil {
+	if err := r.prunePublications(ctx, r.db, f.tables); err != nil {
+		return err
+	}
+	f.publication, err = r.eachPublication(f.tables, func(p share) (publication, error) { return p.ensurePublication(ctx, r.db, f.server, p.tables) })
+	if err != nil {
 		return err
 	}
 	if f.lost, err = r.lostChanges(ctx, replication, f); err != nil {
@@ -202,6 +207,7 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 	if f.lost != nil || r.isNew() {
 		r.state.At, r.state.Seen, r.diverged = position{since, transaction{Commit: since}}, 0, nil
 		r.state.Epoch++
+		r.status.unseen = nil
 	}
 	for i, t := range tables {
 		t.progress = r.progressOf(t, gaps[i], f.lost != nil, since)
@@ -246,6 +252,9 @@ func (r *reader) tableGap(t *followed, f *findings) *gap {
 	if g := r.compare(was, t.table); g != nil {
 		return g
 	}
+	if p := r.state.Tables[t.given]; p != nil && p.Spoiled != "" {
+		return &gap{gapMisfit, p.Spoiled}
+	}
 	if doubted := was.doubted(t.table); r.accepts && len(doubted) > 0 {
 		return attachedGap(t.table, doubted[0])
 	}
@@ -261,6 +270,9 @@ func (r *reader) progressOf(t *followed, accepted *gap, moved bool, since lsn) *
 			p.Reading = &reading{}
 		}
 		return p
+	}
+	if r.forSQL() {
+		return r.plannedProgress(t, p, accepted, since)
 	}
 	if r.accepts {
 		p.Since = since
@@ -288,7 +300,7 @@ func (r *reader) currentLayout(ctx context.Context, t *table) (*layout, error) {
 
 // follow starts the slot's changes. If the slot still has the last transaction of the job, the changes start with that transaction,
 // to check that the server's log is the same.
-func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, s slot) (err error) {
+func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, p publication, s slot) (err error) {
 	at, epoch := r.state.At, r.state.Epoch
 	committed := func() lsn {
 		if c := r.committed.Load(); c != nil && c.epoch == epoch {
@@ -296,7 +308,7 @@ func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, s slot)
 		}
 		return 0
 	}
-	if r.stream, err = r.startStream(ctx, replication, max(at.Last.Commit, s.Confirmed), s.Confirmed, committed, r.watch(r.db)); err != nil {
+	if r.stream, err = r.startStream(ctx, replication, p, max(at.Last.Commit, s.Confirmed), s.Confirmed, committed, r.watch(r.db)); err != nil {
 		return err
 	}
 	if s, err = r.readSlot(ctx, r.db); err != nil { // now that nobody else can move it
@@ -308,7 +320,7 @@ func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, s slot)
 	r.firstConfirmed = s.Confirmed
 	r.decoder = &decoder{
 		tables: map[uint32]*followed{}, relations: map[uint32]*pglogrepl.RelationMessage{}, counts: map[*followed]int64{},
-		at: at, expects: at.Last.Micros != 0 && s.Confirmed <= at.Last.Commit,
+		at: at, expects: at.Last.Micros != 0 && s.Confirmed <= at.Last.Commit, seeksCommits: r.forSQL(),
 	}
 	for _, t := range r.tables {
 		r.decoder.tables[t.OID] = t
@@ -330,7 +342,7 @@ func (r *reader) setHorizon(ctx context.Context) error {
 // diverge handles a log that differs from the one that the job has read, or that cannot be decoded. The slot shows that only after the
 // reader has connected, so an acceptance is used for another connection.
 func (r *reader) diverge(g *gap) error {
-	if !r.mayDiverge {
+	if !r.mayDiverge && !r.forSQL() {
 		return r.suspend(g)
 	}
 	r.diverged, r.accepts = g, true

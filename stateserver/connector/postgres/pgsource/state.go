@@ -23,6 +23,8 @@ type state struct {
 	Offset int64 `json:"offset"`
 	// Seen is the end of the newest snapshot whose values have been emitted.
 	Seen lsn `json:"seen"`
+	// Fetched has one byte of the hash of each key whose values a SQL job has fetched. Until Seen, those values may be wrong (P13).
+	Fetched []byte `json:"fetched,omitempty"`
 	// Publication is the version of the publication.
 	Publication string `json:"publication"`
 	// Selection is nil in a state of release 0.3.0.
@@ -62,6 +64,9 @@ type progress struct {
 	CountOf lsn   `json:"count_of"`
 	// Unfilled is set if rows downstream lack a column, and the reading that fills it has not begun.
 	Unfilled bool `json:"unfilled,omitempty"`
+	// Spoiled says why a SQL job must read the table again. Uncleared is set until the Clear before that reading has been emitted.
+	Spoiled   string `json:"spoiled,omitempty"`
+	Uncleared bool   `json:"uncleared,omitempty"`
 	// Reading is nil once the table has been read.
 	Reading *reading `json:"reading,omitempty"`
 }

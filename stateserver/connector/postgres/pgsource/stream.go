@@ -102,8 +102,8 @@ type stream struct {
 }
 
 // startStream asks for the changes of the transactions that commit at `from` or later.
-func (c *config) startStream(ctx context.Context, pg *pgconn.PgConn, from, confirmed lsn, committed func() lsn, abandoned func() bool) (*stream, error) {
-	names := "publication_names '" + strings.ReplaceAll(quote(c.publication()), "'", "''") + "'"
+func (c *config) startStream(ctx context.Context, pg *pgconn.PgConn, p publication, from, confirmed lsn, committed func() lsn, abandoned func() bool) (*stream, error) {
+	names := "publication_names '" + strings.ReplaceAll(strings.Join(p.names, ","), "'", "''") + "'"
 	options := pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", names}}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()

@@ -60,16 +60,24 @@ func (c *config) release(ctx context.Context) error {
 		return err
 	}
 	defer db.close()
-	var found struct{ Owned bool }
+	var found struct{}
 	const drop = "SELECT count(pg_drop_replication_slot(slot_name)) FROM pg_replication_slots WHERE slot_name = $1"
 	if c.Slot != c.name {
 		if err := db.get(ctx, &found, drop, c.name); err != nil {
 			return err
 		}
 	}
-	err = db.get(ctx, &found, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AND "+mayWrite+" AS owned FROM pg_publication WHERE pubname = $1", c.name)
-	if err != nil || !found.Owned || c.Publication == c.name {
+	if err := c.dropPublication(ctx, db, c.name+insertsSuffix); err != nil {
 		return err
 	}
-	return db.exec(ctx, "DROP PUBLICATION IF EXISTS "+quote(c.name))
+	return c.dropPublication(ctx, db, c.name)
+}
+
+func (c *config) dropPublication(ctx context.Context, db *session, name string) error {
+	var found struct{ Owned bool }
+	err := db.get(ctx, &found, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AND "+mayWrite+" AS owned FROM pg_publication WHERE pubname = $1", name)
+	if err != nil || !found.Owned || c.Publication == name {
+		return err
+	}
+	return db.exec(ctx, "DROP PUBLICATION IF EXISTS "+quote(name))
 }

@@ -1,0 +1,167 @@
+package pgsource
+
+import (
+	"bytes"
+	"context"
+	"hash/crc32"
+	"slices"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/rows"
+	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
+)
+
+// opClear is the operation of a TRUNCATE in a SQL job.
+const opClear = 't'
+
+// plannedLayout returns the layout whose fields are the plan's columns. It is not `identified` if one is missing or has another type than now.
+func plannedLayout(t *table, columns []column) *layout {
+	l := &layout{sent: len(columns), table: t.Name, sql: &sqltuple.Record{Table: t.plan.index}}
+	for _, c := range columns {
+		l.columns = append(l.columns, c.Name)
+	}
+	for _, c := range t.plan.Columns {
+		i := slices.Index(l.columns, c.Name)
+		if i < 0 || columns[i].Type != t.column(c.Name).Type {
+			return l
+		}
+		l.fields = append(l.fields, field{column: c.Name, index: i, required: c.NotNull, encode: func(dst, text []byte) []byte { return append(dst, text...) }})
+	}
+	for _, name := range t.Key {
+		l.key = append(l.key, *l.field(name))
+	}
+	l.identified = true
+	return l
+}
+
+// sqlRecord appends a record of a SQL job to dst. Either row may be nil.
+func (l *layout) sqlRecord(dst []byte, op sqltuple.Op, old, row tuple) record {
+	l.sql.Op = op
+	l.sql.Old = l.appendFields(l.sql.Old[:0], old)
+	l.sql.New = l.appendFields(l.sql.New[:0], row)
+	rec := record{start: len(dst), text: l.sql.Append(dst)}
+	rec.end = len(rec.text)
+	if rec.end-rec.start > rows.MaxRecord {
+		rec.err = needsUser("the columns that the job uses have more than %d MiB in a row of %s; shorten or delete that row and resume the job, "+
+			"or leave the column out and submit the query with --rebuild", rows.MaxRecord>>20, l.table)
+	}
+	return rec
+}
+
+func (l *layout) appendFields(dst []sqltuple.Field, row tuple) []sqltuple.Field {
+	for i := 0; row != nil && i < len(l.fields); i++ {
+		switch v := row[l.fields[i].index]; v.DataType {
+		case pglogrepl.TupleDataTypeNull:
+			dst = append(dst, sqltuple.Field{Presence: sqltuple.Null})
+		case pglogrepl.TupleDataTypeToast:
+			dst = append(dst, sqltuple.Field{Presence: sqltuple.Unchanged})
+		default:
+			dst = append(dst, sqltuple.Field{Presence: sqltuple.Present, Text: v.Data})
+		}
+	}
+	return dst
+}
+
+// splitPlanned is the end of `split` for a SQL job. A change that does not fit the plan makes the source read the table again.
+func (r *reader) splitPlanned(ctx context.Context, e *event) (err error) {
+	t, c := e.table, change{event: e}
+	r.status.pass(e.xid)
+	switch {
+	case e.in.Commit < t.Since || t.Reading != nil && t.Reading.Snapshot == nil && t.Reading.Last == nil: // the reading will see it
+		r.room = append(r.room, c)
+		return nil
+	case e.kind == pglogrepl.MessageTypeTruncate && t.Reading != nil:
+		return r.spoil(t, "it was truncated while it was read")
+	case e.kind == pglogrepl.MessageTypeTruncate:
+		c.op = opClear
+		r.room = append(r.room, c)
+		return nil
+	}
+	r.status.doubts = r.status.doubts || t.relation != e.relation || t.Grown
+	if c.layout, err = r.layoutOf(ctx, t, e.relation); err != nil {
+		return err
+	}
+	if !c.layout.fitsPlan(e) {
+		return r.spoil(t, "its columns, its key or its replica identity were different for a while")
+	}
+	r.room = c.appendParts(r.room)
+	return r.checkLabels(ctx, c.layout, e)
+}
+
+// fitsPlan reports whether an event has the plan's columns, identifies its row, and has no null where the plan allows none.
+func (l *layout) fitsPlan(e *event) bool {
+	if !l.keyed(e) || len(l.key) == 0 && e.kind != pglogrepl.MessageTypeInsert && !e.wholeOld {
+		return false
+	}
+	for i := 0; e.row != nil && i < len(l.fields); i++ {
+		if f := &l.fields[i]; f.required && e.row[f.index].DataType == pglogrepl.TupleDataTypeNull {
+			return false
+		}
+	}
+	return true
+}
+
+// sameValues reports whether two rows agree in the layout's fields.
+func (l *layout) sameValues(a, b tuple) bool {
+	return !slices.ContainsFunc(l.fields, func(f field) bool {
+		return a[f.index].DataType != b[f.index].DataType || !bytes.Equal(a[f.index].Data, b[f.index].Data)
+	})
+}
+
+func (l *layout) keyHash(row tuple) byte {
+	sum := uint32(0)
+	for _, f := range l.key {
+		sum = crc32.Update(sum, crc32.IEEETable, row[f.index].Data)
+	}
+	return byte(sum)
+}
+
+// joinMove turns the delete and the insert of a changed key back into one update, if the job has the row's values under the former key.
+func (r *reader) joinMove(from, to *change) {
+	if from.op == 0 || to.op == 0 || to.fetched {
+		return
+	}
+	if from.in.Commit < r.state.Seen && slices.Contains(r.state.Fetched, from.layout.keyHash(from.key)) {
+		return
+	}
+	from.op = 0
+	to.op = opUpdate
+	to.moved = true
+}
+
+// emitPlanned is emitChange for a SQL job.
+func (r *reader) emitPlanned(b *source.Batch, c *change) error {
+	l, op, old := c.layout, sqltuple.Upsert, tuple(nil)
+	switch {
+	case c.op == opClear:
+		r.emitRecord(b, &sqltuple.Record{Op: sqltuple.Clear, Table: c.table.plan.index})
+		return nil
+	case c.op == opCreate:
+		op = sqltuple.Insert
+	case c.op == opDelete:
+		op, old = sqltuple.Delete, c.old
+	case len(l.key) == 0 && l.sameValues(c.old, c.row):
+		return nil
+	case len(l.key) == 0 || c.moved:
+		old = c.old
+	}
+	if c.fetched && !slices.Contains(r.state.Fetched, l.keyHash(c.key)) {
+		r.state.Fetched = append(r.state.Fetched, l.keyHash(c.key))
+	}
+	rec := l.sqlRecord(r.scratch[:0], op, old, c.after)
+	if rec.err != nil { // the row may be shorter by now, and otherwise the reading stops the job
+		return r.spoil(c.table, "one of its changes was too large")
+	}
+	r.scratch = r.emit(b, rec)
+	return nil
+}
+
+// emitRecord appends a record without rows to the batch.
+func (r *reader) emitRecord(b *source.Batch, rec *sqltuple.Record) {
+	text := rec.Append(r.scratch[:0])
+	r.scratch = text
+	b.Append(source.Entry{Offset: r.state.Offset, LeaderEpoch: -1, Value: text})
+	r.state.Offset++
+}

@@ -1,0 +1,109 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
+)
+
+// `healing` is the error with which the source of a SQL job meets a gap. The next connection finds that gap again, and reads the table (P14).
+type healing string
+
+func (h healing) Error() string { return string(h) }
+
+// spoil records a gap that the catalog does not show.
+func (r *reader) spoil(t *followed, why string) error {
+	t.Spoiled = fmt.Sprintf("the job cannot apply the changes of %s, because %s", t.Name, why)
+	return healing(t.Spoiled)
+}
+
+// `heals` reports whether the source of a SQL job gets over an error by itself, and then schedules the next connection.
+func (r *reader) heals(err error) bool {
+	keyless, ok := errors.AsType[unpublishable](err)
+	isRestored := ok && r.formerShape(keyless.table) == nil && !r.isNew() // a dump adds keys last
+	if !r.forSQL() || !isRestored && !errors.As(err, new(healing)) && !errors.As(err, new(absentTable)) {
+		return false
+	}
+	r.disconnect()
+	r.waits = err.Error()
+	r.nextTry = time.Now().Add(r.pauses.Next())
+	return true
+}
+
+// plannedGap returns the gaps that only a SQL job has, because reading a table again does that job no harm.
+func (c *config) plannedGap(was *shape, t *table) *gap {
+	if !c.forSQL() {
+		return nil
+	}
+	if t.Edits != was.Edits {
+		return gapOf(gapNotInserted, "the table %s is declared to have only inserts, but the server's statistics show updates or deletes", t.Name)
+	}
+	if c.Publication != "" && was.Parts[t.OID].File != t.Parts[0].File { // a publication of all tables lets a table be unlogged for a while
+		return gapOf(gapRewritten, "the table %s was rewritten", t.Name)
+	}
+	for _, m := range t.Types { // checkLabels does not look into arrays and composite types
+		if _, isEnum := t.labels[m.Column]; !isEnum && was.Types[m.ID] == "" && t.plan.uses(m.Column) {
+			return gapOf(gapType, "the type %s in the column %q of %s was altered", m.Type, m.Column, t.Name)
+		}
+	}
+	for _, p := range t.Parts[1:] {
+		isRewritten := p.File != 0 && p.File != p.OID
+		if was.Parts[p.OID].Link == "" && (!p.Announced || isRewritten) {
+			return attachedGap(t, p)
+		}
+	}
+	return nil
+}
+
+// plannedProgress is progressOf for a table that a SQL job has followed. A table without a key cannot continue its reading.
+func (r *reader) plannedProgress(t *followed, was *progress, g *gap, since lsn) *progress {
+	isCutOff := len(t.Key) == 0 && was.Reading != nil && was.Reading.Snapshot != nil && !was.Reading.Whole
+	if g == nil && !isCutOff {
+		return was
+	}
+	if g != nil {
+		r.options.Notice("gap", fmt.Sprintf("%s (%s); the table %s is read again", g.what, g.kind, t.Name))
+	}
+	return &progress{Since: since, Reading: &reading{}, Uncleared: true}
+}
+
+// emitClear emits the next Clear that must precede a reading. It reports whether there was one.
+func (r *reader) emitClear(b *source.Batch) bool {
+	i := slices.IndexFunc(r.tables, func(t *followed) bool { return t.Uncleared })
+	if i < 0 {
+		return false
+	}
+	r.emitRecord(b, &sqltuple.Record{Op: sqltuple.Clear, Table: i})
+	r.tables[i].Uncleared = false
+	return true
+}
+
+// hasKnownLabels reports whether the enums of a row have labels that the catalog has shown. The row may be nil.
+func (l *layout) hasKnownLabels(t *table, row tuple) bool {
+	for i := 0; row != nil && len(t.labels) > 0 && i < len(l.fields); i++ {
+		labels, isEnum := t.labels[l.fields[i].column]
+		if v := row[l.fields[i].index]; isEnum && v.DataType == pglogrepl.TupleDataTypeText && !slices.Contains(labels, string(v.Data)) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkLabels finds a label that was added, used and renamed between two looks at the catalog.
+func (r *reader) checkLabels(ctx context.Context, l *layout, e *event) error {
+	known := func() bool { return l.hasKnownLabels(e.table.table, e.old) && l.hasKnownLabels(e.table.table, e.row) }
+	if known() {
+		return nil
+	}
+	if err := r.checkCatalog(ctx); err != nil || known() {
+		return err
+	}
+	return r.spoil(e.table, "the label of an enum was renamed")
+}

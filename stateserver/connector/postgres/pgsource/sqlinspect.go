@@ -1,0 +1,166 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/internal/settings"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+)
+
+// Inspector tells the planner how the source of a SQL job would follow a table. It changes nothing, and is not safe for concurrent use.
+type Inspector struct {
+	config config
+	db     *session
+	// `server` is nil until the first table is described. `obstacle` then says why no table can be followed, or is nil.
+	server   *server
+	obstacle error
+}
+
+// NewInspector returns an Inspector that queries through the given connection.
+func NewInspector(pg *pgconn.PgConn, properties map[string]string, env *connector.Env) (_ *Inspector, err error) {
+	in := &Inspector{config: config{env: env, name: "holdfast", plans: map[string]*planned{}}, db: &session{pg}}
+	if err := settings.Pick(properties, &in.config.Settings); err != nil {
+		return nil, err
+	}
+	in.config.database, err = in.config.Parse()
+	return in, err
+}
+
+// Describe completes a table of which the schema and the name are set. It sets Columns, Key, Generated and the fields that say what
+// cannot be read.
+func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
+	t, columns, err := describeExactly(ctx, in.db, postgres.QualifiedName(out.Schema, out.Name))
+	if err != nil {
+		return err
+	}
+	if len(columns) != len(t.Columns) {
+		return fmt.Errorf("the table %s was altered meanwhile; try again", t.Name)
+	}
+	out.Unreadable = map[string]string{}
+	out.Generated = map[string]string{}
+	for i, c := range columns {
+		out.Columns = append(out.Columns, c.Column)
+		if why := in.config.whyUnreadable(in.db, t, t.Columns[i], c.Type); why != "" {
+			out.Unreadable[c.Name] = why
+		}
+		if c.Expression != "" {
+			out.Generated[c.Name] = c.Expression
+		}
+	}
+	if t.Kind == "v" {
+		return nil
+	}
+	setKey(out, t)
+	err = in.check(ctx, t, out)
+	if stopsJob(err) {
+		out.Unfollowable = err.Error()
+		return nil
+	}
+	return err
+}
+
+// setKey chooses the first logged key whose columns can be read.
+func setKey(out *catalog.Table, t *table) {
+	hidden := func(name string) bool { return out.Unreadable[name] != "" || out.Generated[name] != "" }
+	for _, key := range t.loggedKeys() {
+		if slices.ContainsFunc(key, hidden) {
+			continue
+		}
+		for _, name := range key {
+			out.Key = append(out.Key, uint32(slices.Index(t.columnNames(), name)))
+		}
+		return
+	}
+	out.LacksIdentity = len(t.withoutFormerRows()) > 0
+}
+
+// `check` returns the obstacle to following a table, if there is one.
+func (in *Inspector) check(ctx context.Context, t *table, out *catalog.Table) error {
+	c := &in.config
+	if err := c.checkFollowable(t); err != nil {
+		return err
+	}
+	if in.server == nil {
+		in.obstacle = in.checkServer(ctx)
+	}
+	if in.obstacle != nil {
+		return in.obstacle
+	}
+	for _, name := range t.Key {
+		if why := out.Unreadable[name]; why != "" && out.LacksIdentity {
+			return needsUser("the job needs the key of %s, but %s", t.Name, why)
+		}
+	}
+	if c.Publication != "" && !out.LacksIdentity {
+		_, err := c.planPublication(ctx, in.db, *in.server, []*table{t})
+		return err
+	}
+	if t.Owned && in.server.MayCreate {
+		return nil
+	}
+	const needs = "to publish the changes of %s, the user %s must own that table, have the privilege CREATE on the database, and not be read-only"
+	if out.LacksIdentity { // an ordinary publication would make the table's updates fail
+		return needsUser(needs, t.Name, c.user())
+	}
+	return needsUser(needs+"; or have the owner run: CREATE PUBLICATION NAME FOR TABLE %[1]s WITH (publish_via_partition_root = true); "+
+		`and give CREATE SERVER the option "publication.name"`, t.Name, c.user())
+}
+
+func (in *Inspector) checkServer(ctx context.Context) error {
+	c := &in.config
+	s, err := c.checkServer(ctx, in.db)
+	in.server = &s
+	if err != nil {
+		return err
+	}
+	db, err := c.dial(ctx)
+	if err == nil {
+		db.close()
+		db.pg, err = c.dialReplication(ctx)
+	}
+	if err != nil {
+		text, _ := c.explain(err)
+		return needsUser("%s", text)
+	}
+	db.close()
+	return c.checkSlots(ctx, in.db)
+}
+
+// checkSlots refuses a server that has no room for the source's slot. A slot whose name begins with the source's name may be reused.
+func (c *config) checkSlots(ctx context.Context, db *session) error {
+	if c.Slot != "" {
+		found, err := c.readSlot(ctx, db)
+		if err != nil {
+			return err
+		}
+		return c.checkGivenSlot(found)
+	}
+	var slots struct{ Exhausted bool }
+	const sql = `SELECT count(*) >= current_setting('max_replication_slots')::int AS exhausted FROM pg_replication_slots WHERE NOT starts_with(slot_name, $1)`
+	if err := db.get(ctx, &slots, sql, c.name); err != nil || !slots.Exhausted {
+		return err
+	}
+	return c.noFreeSlot()
+}
+
+// Probe checks the set-up of a SQL job's source when the job is submitted, and changes nothing. A database that is away is no error.
+func (Connector) Probe(ctx context.Context, spec connector.Spec, env *connector.Env) error {
+	c, err := parse(spec, env)
+	if err != nil {
+		return err
+	}
+	if err = c.checkSetUp(ctx); err == nil || stopsJob(err) {
+		return err
+	}
+	if text, lasting := c.explain(err); lasting {
+		return errors.New(text)
+	}
+	return nil
+}

@@ -1,0 +1,251 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+)
+
+// planned is the part of a SQL job's plan that concerns one table.
+type planned struct {
+	*planv1.Relation
+	// `index` is the table's number in records.
+	index int
+}
+
+func (p *planned) uses(column string) bool {
+	return slices.ContainsFunc(p.Columns, func(c *planv1.Column) bool { return c.Name == column })
+}
+
+func (p *planned) keyNames() (names []string) {
+	for _, i := range p.Key {
+		names = append(names, p.Columns[i].Name)
+	}
+	return names
+}
+
+// forSQL reports whether the source belongs to a SQL job.
+func (c *config) forSQL() bool { return c.plans != nil }
+
+// takePlan takes the tables from the plan of a SQL job, and refuses the properties that would hide changes from that job.
+func (c *config) takePlan(plan *planv1.Source) error {
+	hides := slices.Contains([]string{c.OnUpdate, c.OnDelete, c.OnTruncate}, ignore) || c.AfterGap == "continue" || len(c.Excluded) > 0
+	if hides || c.Mode != modeInitial || c.Emit == emitInserts {
+		return errors.New("a SQL job needs all rows and all changes of its tables; remove the options scan.startup.mode, emit, " +
+			"exclude-columns, on-update, on-delete, on-truncate and after-gap")
+	}
+	c.plans = map[string]*planned{}
+	c.spec.Topics = nil
+	for i, relation := range plan.GetRelations() {
+		name := postgres.QualifiedName(relation.Schema, relation.Name)
+		c.plans[name] = &planned{relation, i}
+		c.spec.Topics = append(c.spec.Topics, name)
+	}
+	return nil
+}
+
+// describeExactly reads the table with the given name, in SQL's notation. It returns errNoRow if there is none.
+func describeExactly(ctx context.Context, db *session, name string) (*table, []postgres.PlanColumn, error) {
+	var t table
+	if err := db.get(ctx, &t, tableQuery, name, name, name); err != nil {
+		return nil, nil, err
+	}
+	for i := range t.Parts {
+		if p := &t.Parts[i]; t.Deferrable && p.Identity != identityIndex { // a deferrable key is no replica identity
+			p.Indexed = nil
+		}
+	}
+	if t.Deferrable {
+		t.Key = nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	columns, err := postgres.PlanColumns(ctx, db.pg, t.OID)
+	return &t, columns, err
+}
+
+// absentTable says that a table of a SQL job is missing or incomplete, as it is while a dump is restored.
+type absentTable struct{ error }
+
+func (e absentTable) Unwrap() error { return e.error }
+
+// describePlanned is `describe` for a SQL job. It also checks that the table still fits the plan (P15).
+func (c *config) describePlanned(ctx context.Context, db *session, name string) (*table, error) {
+	t, columns, err := describeExactly(ctx, db, name)
+	if errors.Is(err, errNoRow) {
+		return nil, absentTable{needsUser("%s has no table %s; create it, or change the query and submit it with --rebuild", c.database.Place(), name)}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !slices.EqualFunc(t.Columns, columns, func(a column, b postgres.PlanColumn) bool { return a.Name == b.Name }) {
+		return nil, waiting(fmt.Sprintf("the table %s was altered while the source looked at it", t.Name))
+	}
+	t.plan = c.plans[name]
+	if err := c.checkFollowable(t); err != nil {
+		return nil, err
+	}
+	if err := t.takePlannedKey(); err != nil {
+		return nil, err
+	}
+	t.labels = map[string][]string{}
+	for i, now := range columns {
+		if now.Type.Kind == planv1.Kind_KIND_ENUM && t.plan.uses(now.Name) {
+			t.labels[now.Name] = now.Type.Labels
+		}
+		if why := c.whyUnreadable(db, t, t.Columns[i], now.Type); why != "" && t.plan.uses(now.Name) {
+			return nil, needsUser("%s", why)
+		}
+	}
+	if err := t.checkPlannedColumns(columns); err != nil {
+		return nil, err
+	}
+	if t.insertsOnly() {
+		err = db.get(ctx, t, editsQuery, partList(t))
+	}
+	return t, err
+}
+
+// editsQuery asks the server's statistics how many rows of some tables were updated or deleted.
+const editsQuery = "SELECT sum(pg_stat_get_tuples_updated(o) + pg_stat_get_tuples_deleted(o)) AS edits FROM unnest($1::oid[]) o"
+
+// partList returns the OIDs of the tables' parts, as an array.
+func partList(tables ...*table) string {
+	var oids []string
+	for _, t := range tables {
+		for _, p := range t.Parts {
+			oids = append(oids, fmt.Sprint(p.OID))
+		}
+	}
+	return "{" + strings.Join(oids, ",") + "}"
+}
+
+func (t *table) insertsOnly() bool { return t.plan != nil && t.plan.InsertsOnly }
+
+// checkFollowable refuses a table whose changes would not add up to the result of SELECT, whatever its key is.
+func (c *config) checkFollowable(t *table) error {
+	switch {
+	case t.Kind == "m":
+		return needsUser("%s is a materialized view of PostgreSQL, whose changes cannot be published; use its query instead", t.Name)
+	case t.Kind != "r" && !t.partitioned():
+		return needsUser("%s is a foreign table, or another relation whose changes are not in the write-ahead log; name an ordinary or partitioned table", t.Name)
+	case t.OID < firstUserOID:
+		return needsUser("%s is a table of the system, whose changes cannot be published", t.Name)
+	case t.Inherited:
+		return inheritedTable(t)
+	case t.Policed:
+		return c.policedTable(t)
+	case !t.Readable && !slices.ContainsFunc(t.Columns, func(c column) bool { return c.Readable }):
+		return needsUser("the user may not read %s; have its owner run: GRANT SELECT ON %[1]s TO %s;", t.Name, c.user())
+	}
+	for _, p := range t.Parts {
+		if !p.Logged {
+			return unloggedPart(t, p)
+		}
+		if err := t.checkVirtual(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// firstUserOID is the lowest OID of an object that is not built in.
+const firstUserOID = 16384
+
+// loggedKeys returns the keys that come with every update and delete, the best one first.
+func (t *table) loggedKeys() (keys [][]string) {
+	for _, key := range [][]string{t.Key, t.Parts[0].Indexed} {
+		if len(key) > 0 && !slices.ContainsFunc(t.Parts, func(p part) bool { return !p.logs(key) }) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// takePlannedKey makes the plan's key the key of the table, if it still identifies the table's changes.
+func (t *table) takePlannedKey() error {
+	want := slices.Sorted(slices.Values(t.plan.keyNames()))
+	if len(want) == 0 && (t.insertsOnly() || len(t.withoutFormerRows()) == 0) {
+		t.Key = nil
+		return nil
+	}
+	for _, key := range t.loggedKeys() {
+		if slices.Equal(want, slices.Sorted(slices.Values(key))) {
+			t.Key = key
+			return nil
+		}
+	}
+	err := needsRebuild("the key or the replica identity of %s is no longer (%s)", t.Name, strings.Join(t.plan.keyNames(), ", "))
+	if len(want) == 0 {
+		err = needsRebuild("the job knows no key of %s, and %s lacks REPLICA IDENTITY FULL", t.Name, t.withoutFormerRows()[0])
+	}
+	if slices.ContainsFunc(t.Parts, func(p part) bool { return p.Identity != identityFull && len(p.Indexed) == 0 }) {
+		return unpublishable{err, t}
+	}
+	return err
+}
+
+func needsRebuild(format string, args ...any) error {
+	return needsUser("%s; submit the query again with `holdfast sql --rebuild`, or restore the table's definition and resume the job", fmt.Sprintf(format, args...))
+}
+
+// checkPlannedColumns refuses a table in which a column is no longer what the plan has assumed.
+func (t *table) checkPlannedColumns(columns []postgres.PlanColumn) error {
+	byName := map[string]postgres.PlanColumn{}
+	for _, c := range columns {
+		byName[c.Name] = c
+	}
+	for _, was := range t.plan.Columns {
+		switch now, exists := byName[was.Name]; {
+		case !exists || now.Expression != "":
+			return needsRebuild("the column %q of %s was dropped or renamed", was.Name, t.Name)
+		case !sameType(was.Type, now.Type):
+			return needsRebuild("the type or the collation of the column %q of %s has changed", was.Name, t.Name)
+		case was.NotNull && !now.NotNull:
+			return needsRebuild("the column %q of %s has lost NOT NULL, on which the job relies", was.Name, t.Name)
+		}
+	}
+	for name, expression := range t.plan.Generated {
+		if byName[name].Expression != expression {
+			return needsRebuild("the column %q of %s is no longer generated by the same expression", name, t.Name)
+		}
+	}
+	return nil
+}
+
+// sameType reports whether a plan for one type also fits the other. The labels of an enum may differ, if the common ones keep their order.
+func sameType(a, b *planv1.Type) bool {
+	common := func(t, other *planv1.Type) *planv1.Type {
+		t = proto.CloneOf(t)
+		t.Labels = slices.DeleteFunc(t.Labels, func(label string) bool { return !slices.Contains(other.Labels, label) })
+		return t
+	}
+	return proto.Equal(common(a, b), common(b, a))
+}
+
+// namingType matches the types whose text is the current name of some object.
+var namingType = regexp.MustCompile(`^(reg[a-z]+|aclitem)(\[\])?$`)
+
+// whyUnreadable says why a SQL job cannot use a column, or returns "".
+func (c *config) whyUnreadable(db *session, t *table, col column, typ *planv1.Type) string {
+	encoding := db.pg.ParameterStatus("server_encoding")
+	isText := slices.Contains([]planv1.Kind{planv1.Kind_KIND_TEXT, planv1.Kind_KIND_VARCHAR, planv1.Kind_KIND_CHAR, planv1.Kind_KIND_JSONB}, typ.Kind)
+	switch {
+	case !col.Readable:
+		return fmt.Sprintf("the user may not read the column %q of %s; have its owner run: GRANT SELECT ON %[2]s TO %s;", col.Name, t.Name, c.user())
+	case namingType.MatchString(typ.Name):
+		return fmt.Sprintf("the column %q of %s has the type %s, whose text changes without a change of the row; leave the column out", col.Name, t.Name, typ.Name)
+	case isText && encoding != "UTF8", typ.Name != "" && lacksEncoding(db.pg):
+		return fmt.Sprintf("the column %q of %s holds text in the encoding %s, which has another order and other lengths than UTF-8; "+
+			"leave the column out, or use a database with the encoding UTF8", col.Name, t.Name, encoding)
+	}
+	return ""
+}

@@ -1,0 +1,102 @@
+package pgsource
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
+)
+
+// scanLimits lets a scan take as long as the job needs, unless the job takes no row for minutes.
+const scanLimits = "SET statement_timeout = 0; SET tcp_user_timeout = '5min'; SET idle_in_transaction_session_timeout = '5min'"
+
+// A scan reads a table without a key as one chunk, with one query on a connection of its own (P16). The slot waits meanwhile.
+type scan struct {
+	db *session
+	// `rows` is nil until the scan has a snapshot that counts.
+	rows  *pgconn.ResultReader
+	table *followed
+}
+
+// beginScan starts the query for all rows of a table, unless it gets no snapshot that counts.
+func (r *reader) beginScan(ctx context.Context, t *followed) (err error) {
+	s := &r.scan
+	if s.db == nil {
+		if s.db, err = r.dial(ctx); err != nil {
+			return err
+		}
+		if err := s.db.exec(ctx, scanLimits); err != nil {
+			return err
+		}
+	}
+	seen, err := r.beginReading(ctx, s.db, t)
+	if seen == nil || err != nil {
+		return err
+	}
+	if err := r.db.makeDurable(ctx, seen); err != nil {
+		return err
+	}
+	defer s.watch(ctx)()
+	_, names := t.current.blankRow()
+	s.rows = s.db.pg.ExecParams(context.Background(), fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.Name), nil, nil, nil, nil)
+	s.table = t
+	t.Reading.Snapshot = seen
+	r.state.Seen = max(r.state.Seen, seen.End)
+	return nil
+}
+
+// `watch` ends the scan's connection if ctx ends or the server is silent, until its result is called. The query outlives each poll's context.
+func (s *scan) watch(ctx context.Context) (stop func()) {
+	conn := s.db.pg.Conn()
+	end := func() { _ = conn.Close() } // the query then fails
+	timer := time.AfterFunc(queryTimeout, end)
+	release := context.AfterFunc(ctx, end)
+	return func() {
+		timer.Stop()
+		release()
+	}
+}
+
+// emitScan moves the next rows of the scan into the batch.
+func (r *reader) emitScan(ctx context.Context, b *source.Batch, limit int) error {
+	s := &r.scan
+	defer s.watch(ctx)()
+	row, _ := s.table.current.blankRow()
+	for b.Len() < limit && b.Bytes() < batchBytes {
+		if !s.rows.NextRow() {
+			return s.finish(ctx)
+		}
+		row.set(s.rows.Values())
+		rec := s.table.current.sqlRecord(r.scratch[:0], sqltuple.Insert, nil, row)
+		if rec.err != nil {
+			return rec.err
+		}
+		r.scratch = r.emit(b, rec)
+		s.table.Reading.Rows++
+	}
+	return nil
+}
+
+func (s *scan) finish(ctx context.Context) error {
+	if _, err := s.rows.Close(); err != nil {
+		return inTable{err, s.table.Name}
+	}
+	if err := s.db.finish(ctx, s.table); err != nil {
+		return err
+	}
+	s.table.Reading.Whole = true
+	s.close()
+	return nil
+}
+
+func (s *scan) close() {
+	if s.db != nil {
+		s.db.close()
+	}
+	*s = scan{}
+}
