@@ -32,11 +32,20 @@ type config struct {
 	Settings
 	Database
 	table string
+	// `results` has the tables of a SQL job. It is nil for a program.
+	results []*result
 }
 
 func parse(spec connector.Spec) (c config, err error) {
 	if err := settings.Fill(spec.Properties, &c.Settings); err != nil {
 		return c, err
+	}
+	if spec.SQL != nil {
+		if c.results, err = resultsOf(spec.SQL.GetGate()); err != nil {
+			return c, err
+		}
+		spec = withFirstResult(spec)
+		c.Key = nil
 	}
 	switch {
 	case len(spec.Topics) != 1 || spec.Topics[0] == "" || strings.ContainsRune(spec.Topics[0], 0):
@@ -70,7 +79,7 @@ func (Sink) Settings() []any { return []any{&Settings{}} }
 
 // Check implements [connector.Sink].
 func (Sink) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, error) {
-	c, err := parse(spec)
+	c, err := parse(withFirstResult(spec))
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +104,9 @@ func (Sink) Probe(ctx context.Context, spec connector.Spec, env *connector.Env) 
 	db, err := connect(ctx, c, env)
 	if err == nil {
 		defer db.close()
-		if _, err = describe(ctx, db, c); err == nil {
+		if c.results != nil {
+			err = probeResults(ctx, db, c, spec.Owner.JobName)
+		} else if _, err = describe(ctx, db, c); err == nil {
 			err = markers.ensure(ctx, db)
 		}
 	}
@@ -108,7 +119,7 @@ func (Sink) Probe(ctx context.Context, spec connector.Spec, env *connector.Env) 
 // Appends implements [connector.Appender].
 func (Sink) Appends(ctx context.Context, spec connector.Spec, env *connector.Env) bool {
 	c, err := parse(spec)
-	if err != nil || len(c.Key) > 0 {
+	if err != nil || len(c.Key) > 0 || c.results != nil {
 		return false
 	}
 	db, err := connect(ctx, c, env)

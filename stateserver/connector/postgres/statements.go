@@ -123,7 +123,9 @@ func (w *writer) delete(ctx context.Context, g *group) error {
 }
 
 func (w *writer) upsert(ctx context.Context, g *group) error {
-	others := slices.DeleteFunc(slices.Clone(g.columns), func(i int) bool { return slices.Contains(w.key, i) })
+	others := slices.DeleteFunc(slices.Clone(g.columns), func(i int) bool {
+		return slices.Contains(w.key, i) && (!w.setsKey || w.columns[i].canonical())
+	})
 	if err := w.checkIdentities(ctx, g, others); err != nil {
 		return err
 	}

@@ -23,6 +23,8 @@ type table struct {
 	// view.
 	noArbiter bool
 	view      bool
+	// setsKey is set if an upsert also stores a key that is equal to the stored one but has another text, such as 1.0 and 1.00.
+	setsKey bool
 	// `generated` lists the names of the columns that the database computes.
 	generated []string
 	// rowSecurity is set if policies apply, which rules out COPY.
@@ -84,7 +86,11 @@ func isTrue(value []byte) bool { return string(value) == "t" }
 // describe reads the table's schema, and checks that the sink can write to the table. The table's name is taken literally, or else
 // as schema.table, or else in lower case.
 func describe(ctx context.Context, db *connection, c config) (*table, error) {
-	r := db.query(ctx, tableQuery, TableNames(c.table)...)
+	names := TableNames(c.table)
+	if c.results != nil { // the planner has resolved the name
+		names = slices.Repeat([]string{c.table}, len(names))
+	}
+	r := db.query(ctx, tableQuery, names...)
 	if r.Err != nil {
 		return nil, r.Err
 	}

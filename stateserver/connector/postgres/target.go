@@ -53,6 +53,9 @@ func (t *target) Marker(ctx context.Context, _ publish.Sequence) (f publish.Foun
 
 // Due implements [publish.Target].
 func (t *target) Due(waiting []publish.Unit, _ bool) (int, time.Duration) {
+	if t.results != nil {
+		return min(publish.Fitting(waiting, commitBytes), mostReleases), 0
+	}
 	if len(t.Key) > 0 {
 		return publish.Fitting(waiting, keyedCommitBytes), 0
 	}

@@ -1,0 +1,212 @@
+// Package pgcatalog answers the planner's questions about a PostgreSQL database. It asks the source what can be followed, and the sink
+// what Holdfast owns, so that a query is refused before anything is created.
+package pgcatalog
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/internal/settings"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
+)
+
+// Database implements [catalog.Database]. It is not safe for concurrent use.
+type Database struct {
+	pg        *pgconn.PgConn
+	place     string
+	info      catalog.Info
+	inspector *pgsource.Inspector
+}
+
+// infoQuery reads newer columns through JSON. Copies of a server share its system identifier, so the identity has the time of its start instead.
+const infoQuery = `SELECT concat(extract(epoch FROM pg_postmaster_start_time()), '/', current_setting('port'), '/', d.oid) AS identity,
+	current_schema() AS schema, json_build_object(
+		'time_zone', current_setting('TimeZone'), 'date_style', current_setting('DateStyle'), 'interval_style', current_setting('IntervalStyle'),
+		'server_version', current_setting('server_version_num')::int,
+		'collation', json_build_object('name', 'default', 'provider', coalesce(to_json(d) ->> 'datlocprovider', 'c'),
+			'collate', coalesce(locale, datcollate), 'ctype', coalesce(locale, datctype))) AS session
+FROM pg_database d, coalesce(to_json(d) ->> 'datlocale', to_json(d) ->> 'daticulocale') locale WHERE datname = current_database()`
+
+// Open connects with the properties of the connector `postgres`. The session has the settings of the database and the user, as in psql.
+func Open(ctx context.Context, properties map[string]string, env *connector.Env) (*Database, error) {
+	var login postgres.Login
+	if err := settings.Pick(properties, &login); err != nil {
+		return nil, err
+	}
+	address, err := login.Parse()
+	if err != nil {
+		return nil, err
+	}
+	config, err := address.Config(env)
+	if err != nil {
+		return nil, err
+	}
+	config.ValidateConnect = nil // the user may be read-only
+	d := &Database{place: address.Place()}
+	if d.pg, err = pgconn.ConnectConfig(ctx, config); err != nil {
+		return nil, d.explain(err)
+	}
+	if d.inspector, err = pgsource.NewInspector(d.pg, properties, env); err == nil {
+		err = d.explain(d.get(ctx, &d.info, infoQuery))
+	}
+	if err != nil {
+		d.Close()
+		return nil, err
+	}
+	return d, nil
+}
+
+// Close ends the connection.
+func (d *Database) Close() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = d.pg.Close(ctx) // the socket is closed in any case
+}
+
+// Info implements [catalog.Database].
+func (d *Database) Info() catalog.Info { return d.info }
+
+const tableQuery = `SELECT c.oid::int8 AS oid, nspname AS schema, relname AS name, relkind = 'v' AS isview, ARRAY(
+	SELECT attname FROM pg_constraint, unnest(conkey) WITH ORDINALITY u (number, place), pg_attribute
+	WHERE conrelid = c.oid AND contype = 'p' AND attrelid = c.oid AND attnum = number ORDER BY place) AS key
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1) AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S')`
+
+// Table implements [catalog.Database].
+func (d *Database) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
+	var found struct {
+		OID          uint32
+		Schema, Name string
+		IsView       bool
+		Key          []string
+	}
+	if err := d.get(ctx, &found, tableQuery, postgres.QualifiedName(schema, name)); err != nil || found.OID == 0 {
+		return nil, d.explain(err)
+	}
+	t := &catalog.Table{Schema: found.Schema, Name: found.Name}
+	err := d.begin(ctx)
+	defer d.end(ctx)
+	if err == nil {
+		err = d.inspector.Describe(ctx, t)
+	}
+	if err == nil && found.IsView {
+		err = d.describeView(ctx, found.OID, t)
+	} else if err == nil {
+		t.Job, err = postgres.JobOf(ctx, d.pg, t.Schema, t.Name)
+	}
+	if err != nil {
+		return nil, d.explain(err)
+	}
+	for _, column := range found.Key {
+		if i := slices.IndexFunc(t.Columns, func(c *planv1.Column) bool { return c.Name == column }); i >= 0 {
+			t.PrimaryKey = append(t.PrimaryKey, uint32(i))
+		}
+	}
+	return t, nil
+}
+
+// begin starts a transaction in which the server prints constants as it does for the source, so that each has one meaning.
+func (d *Database) begin(ctx context.Context) error {
+	return d.pg.Exec(ctx, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL jit = off; SET LOCAL lock_timeout = '10s';
+		SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL TimeZone = UTC; SET LOCAL IntervalStyle = postgres; SET LOCAL extra_float_digits = 3;
+		SET LOCAL bytea_output = hex; SET LOCAL standard_conforming_strings = on`).Close()
+}
+
+func (d *Database) end(ctx context.Context) {
+	_ = d.pg.Exec(ctx, "ROLLBACK").Close() // the next query finds a broken connection
+}
+
+// viewQuery also finds a table whose policies apply to the view's owner, and so hide rows that the user could read directly.
+const viewQuery = `SELECT rtrim(pg_get_viewdef(v.oid), ';') AS definition, (
+	SELECT min(t.oid::regclass::text) FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
+	JOIN pg_class t ON refclassid = 'pg_class'::regclass AND t.oid = refobjid
+	WHERE ev_class = v.oid AND t.relrowsecurity AND NOT rolsuper AND NOT rolbypassrls
+		AND (t.relforcerowsecurity OR NOT pg_has_role(v.relowner, t.relowner, 'USAGE'))) AS policed,
+	has_any_column_privilege(v.oid, 'SELECT') AS readable
+FROM pg_class v JOIN pg_roles r ON r.oid = v.relowner WHERE v.oid = $1`
+
+// describeView sets the definition of a view, or says why the view cannot be replaced by its definition.
+func (d *Database) describeView(ctx context.Context, oid uint32, t *catalog.Table) error {
+	if err := d.pg.Exec(ctx, "SET LOCAL search_path = ''").Close(); err != nil {
+		return err
+	}
+	var view struct {
+		Definition, Policed string
+		Readable            bool
+	}
+	err := d.get(ctx, &view, viewQuery, fmt.Sprint(oid))
+	switch name := postgres.QualifiedName(t.Schema, t.Name); {
+	case view.Policed != "":
+		t.Unfollowable = fmt.Sprintf("row security hides rows of %s from the view %s; name the table, and write the policy as a condition", view.Policed, name)
+	case !view.Readable:
+		t.Unfollowable = fmt.Sprintf("the user may not read the view %s; have its owner grant SELECT on it", name)
+	default:
+		t.Definition = view.Definition
+	}
+	return err
+}
+
+const namesQuery = `SELECT array_agg(DISTINCT relname) AS names FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND CASE $1::text WHEN '' THEN nspname = ANY (current_schemas(false)) ELSE nspname = $1 END`
+
+// TableNames implements [catalog.Database].
+func (d *Database) TableNames(ctx context.Context, schema string) ([]string, error) {
+	var found struct{ Names []string }
+	err := d.get(ctx, &found, namesQuery, schema)
+	return found.Names, d.explain(err)
+}
+
+const enumQuery = `SELECT format('%s.%I', typnamespace::regnamespace, typname) AS name,
+	(SELECT json_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid) AS labels
+FROM pg_type t WHERE t.oid = to_regtype($1) AND typtype = 'e'`
+
+// Enum implements [catalog.Database].
+func (d *Database) Enum(ctx context.Context, schema, name string) (*planv1.Type, error) {
+	t := &planv1.Type{Kind: planv1.Kind_KIND_ENUM}
+	if err := d.get(ctx, t, enumQuery, postgres.QualifiedName(schema, name)); err != nil || t.Name == "" {
+		return nil, d.explain(err)
+	}
+	return t, nil
+}
+
+// DropView drops a table that Holdfast has created for a materialized view, with its rows in Holdfast's own tables. It refuses any other table.
+func (d *Database) DropView(ctx context.Context, schema, name string) error {
+	return d.explain(postgres.DropView(ctx, d.pg, schema, name))
+}
+
+// `get` decodes the columns of a query's row into the fields of `to`. Without a row it leaves `to` as it is.
+func (d *Database) get(ctx context.Context, to any, sql string, args ...string) error {
+	var params [][]byte
+	for _, arg := range args {
+		params = append(params, []byte(arg))
+	}
+	r := d.pg.ExecParams(ctx, "SELECT to_json(q) FROM ("+sql+") q", params, nil, nil, nil).Read()
+	if r.Err != nil || len(r.Rows) == 0 {
+		return r.Err
+	}
+	return json.Unmarshal(r.Rows[0][0], to)
+}
+
+// explain names the database in an error, which may be nil. No query here has values of rows, so the server's message can be shown.
+func (d *Database) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	cause, _ := postgres.CauseOf(err)
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok && d.pg != nil {
+		cause = server.Message
+		if server.Detail != "" {
+			cause += ": " + server.Detail
+		}
+	}
+	return fmt.Errorf("%s: %s", d.place, cause)
+}
