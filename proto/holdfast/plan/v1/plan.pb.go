@@ -304,6 +304,9 @@ type Session struct {
 	Collation *Collation `protobuf:"bytes,4,opt,name=collation,proto3" json:"collation,omitempty"`
 	// As server_version_num, or 0 without a database.
 	ServerVersion uint32 `protobuf:"varint,5,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
+	// Set if extra_float_digits is below 1, and if bytea_output is `escape`. Such values then have another text.
+	RoundsFloats  bool `protobuf:"varint,6,opt,name=rounds_floats,json=roundsFloats,proto3" json:"rounds_floats,omitempty"`
+	EscapesBytes  bool `protobuf:"varint,7,opt,name=escapes_bytes,json=escapesBytes,proto3" json:"escapes_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -371,6 +374,20 @@ func (x *Session) GetServerVersion() uint32 {
 		return x.ServerVersion
 	}
 	return 0
+}
+
+func (x *Session) GetRoundsFloats() bool {
+	if x != nil {
+		return x.RoundsFloats
+	}
+	return false
+}
+
+func (x *Session) GetEscapesBytes() bool {
+	if x != nil {
+		return x.EscapesBytes
+	}
+	return false
 }
 
 // Collation is a row of pg_collation, or the default of a database.
@@ -2112,14 +2129,16 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x1bholdfast/plan/v1/plan.proto\x12\x10holdfast.plan.v1\"u\n" +
 	"\x04Plan\x128\n" +
 	"\toperators\x18\x01 \x03(\v2\x1a.holdfast.plan.v1.OperatorR\toperators\x123\n" +
-	"\asession\x18\x02 \x01(\v2\x19.holdfast.plan.v1.SessionR\asession\"\xce\x01\n" +
+	"\asession\x18\x02 \x01(\v2\x19.holdfast.plan.v1.SessionR\asession\"\x98\x02\n" +
 	"\aSession\x12\x1b\n" +
 	"\ttime_zone\x18\x01 \x01(\tR\btimeZone\x12\x1d\n" +
 	"\n" +
 	"date_style\x18\x02 \x01(\tR\tdateStyle\x12%\n" +
 	"\x0einterval_style\x18\x03 \x01(\tR\rintervalStyle\x129\n" +
 	"\tcollation\x18\x04 \x01(\v2\x1b.holdfast.plan.v1.CollationR\tcollation\x12%\n" +
-	"\x0eserver_version\x18\x05 \x01(\rR\rserverVersion\"\x97\x01\n" +
+	"\x0eserver_version\x18\x05 \x01(\rR\rserverVersion\x12#\n" +
+	"\rrounds_floats\x18\x06 \x01(\bR\froundsFloats\x12#\n" +
+	"\rescapes_bytes\x18\a \x01(\bR\fescapesBytes\"\x97\x01\n" +
 	"\tCollation\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bprovider\x18\x02 \x01(\tR\bprovider\x12\x18\n" +

@@ -33,6 +33,7 @@ const infoQuery = `SELECT concat(extract(epoch FROM pg_postmaster_start_time()),
 	current_schema() AS schema, json_build_object(
 		'time_zone', current_setting('TimeZone'), 'date_style', current_setting('DateStyle'), 'interval_style', current_setting('IntervalStyle'),
 		'server_version', current_setting('server_version_num')::int,
+		'rounds_floats', current_setting('extra_float_digits')::int < 1, 'escapes_bytes', current_setting('bytea_output') = 'escape',
 		'collation', json_build_object('name', 'default', 'provider', coalesce(to_json(d) ->> 'datlocprovider', 'c'),
 			'collate', coalesce(locale, datcollate), 'ctype', coalesce(locale, datctype))) AS session
 FROM pg_database d, coalesce(to_json(d) ->> 'datlocale', to_json(d) ->> 'daticulocale') locale WHERE datname = current_database()`

@@ -55,7 +55,7 @@ func TestDatabase(t *testing.T) {
 }
 
 func types(t *testing.T, db *postgrestest.Server) {
-	db.Query(t, `ALTER DATABASE shop SET TimeZone = 'Asia/Tokyo'; ALTER ROLE app SET DateStyle = 'SQL, DMY';
+	db.Query(t, `ALTER DATABASE shop SET TimeZone = 'Asia/Tokyo'; ALTER ROLE app SET DateStyle = 'SQL, DMY'; ALTER ROLE app SET bytea_output = escape;
 		CREATE TYPE mood AS ENUM ('b', 'a'); CREATE DOMAIN code AS varchar(3) COLLATE "C" NOT NULL; CREATE DOMAIN subcode AS code;
 		CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 		CREATE TABLE "T" (id int PRIMARY KEY, c subcode, m mood, ms mood[], f text COLLATE folded, g int GENERATED ALWAYS AS (id + 1) STORED, r regclass);
@@ -63,7 +63,8 @@ func types(t *testing.T, db *postgrestest.Server) {
 	d := open(t, db.URL())
 	session := d.Info().Session
 	session.ServerVersion = 0
-	expectMessage(t, session, `time_zone: "Asia/Tokyo" date_style: "SQL, DMY" interval_style: "postgres" collation {name: "default" provider: "c" collate: "C" ctype: "C"}`)
+	expectMessage(t, session, `time_zone: "Asia/Tokyo" date_style: "SQL, DMY" interval_style: "postgres" escapes_bytes: true
+		collation {name: "default" provider: "c" collate: "C" ctype: "C"}`)
 	found := table(t, d, "T")
 	for i, want := range []string{
 		`name: "id" not_null: true type {kind: KIND_INT4}`,
@@ -128,8 +129,9 @@ func unfollowable(t *testing.T, db *postgrestest.Server) {
 
 func server(t *testing.T, db *postgrestest.Server) {
 	db.Query(t, "RESET ROLE; CREATE DATABASE latin OWNER app TEMPLATE template0 ENCODING LATIN9;\n\\c latin\nSET ROLE app; CREATE TABLE t (id int PRIMARY KEY, s text)")
-	look := func() *catalog.Table { return table(t, open(t, strings.Replace(db.URL(), "shop", "latin", 1)), "t") }
-	expectIn(t, "another encoding", look().Unreadable["s"], "LATIN9")
+	expectIn(t, "another encoding", table(t, open(t, strings.Replace(db.URL(), "shop", "latin", 1)), "t").Unfollowable, "LATIN9")
+	db.Query(t, "CREATE TABLE plain (id int PRIMARY KEY)")
+	look := func() *catalog.Table { return table(t, open(t, db.URL()), "plain") }
 	db.Query(t, "SELECT pg_create_physical_replication_slot('s' || g) FROM generate_series(1, 64) g")
 	expectIn(t, "no free slot", look().Unfollowable, "max_replication_slots")
 	db.Query(t, "RESET ROLE; ALTER ROLE app NOREPLICATION")

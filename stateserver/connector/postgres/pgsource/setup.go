@@ -14,12 +14,13 @@ type server struct {
 	Database uint32
 	// DatabaseName is quoted.
 	DatabaseName         string
+	Encoding             string
 	WALLevel, Standbys   string
 	Unlimited, MayCreate bool
 }
 
 const serverQuery = `SELECT current_setting('server_version_num')::int AS version, oid::int8 AS database, quote_ident(datname) AS databasename,
-	current_setting('wal_level') AS wallevel, current_setting('synchronous_standby_names') AS standbys,
+	current_setting('wal_level') AS wallevel, current_setting('synchronous_standby_names') AS standbys, getdatabaseencoding() AS encoding,
 	current_setting('max_slot_wal_keep_size', true) = '-1' AS unlimited, has_database_privilege(oid, 'CREATE') AND ` + mayWrite + ` AS maycreate
 FROM pg_database WHERE datname = current_database()`
 
@@ -36,6 +37,9 @@ func (c *config) checkServer(ctx context.Context, db *session) (s server, _ erro
 		return s, err
 	case s.Version < oldestVersion:
 		return s, needsUser("the source needs PostgreSQL 13 or newer, but %s has version %d", c.database.Place(), s.Version/10000)
+	case s.Encoding != "UTF8" && c.forSQL():
+		return s, needsUser("%s has the encoding %s, in which text has another order and other lengths; a SQL job needs a database with the "+
+			"encoding UTF8, but a program can read this one", c.database.Place(), s.Encoding)
 	case s.WALLevel != "logical" && !c.bounded():
 		otherwise := ". A source that reads the table only once does not need this"
 		if c.forSQL() {

@@ -47,7 +47,7 @@ func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
 	out.Generated = map[string]string{}
 	for i, c := range columns {
 		out.Columns = append(out.Columns, c.Column)
-		if why := in.config.whyUnreadable(in.db, t, t.Columns[i], c.Type); why != "" {
+		if why := in.config.whyUnreadable(t, t.Columns[i], c.Type); why != "" {
 			out.Unreadable[c.Name] = why
 		}
 		if c.Expression != "" {

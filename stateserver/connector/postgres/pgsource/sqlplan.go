@@ -101,7 +101,7 @@ func (c *config) describePlanned(ctx context.Context, db *session, name string) 
 		if now.Type.Kind == planv1.Kind_KIND_ENUM && t.plan.uses(now.Name) {
 			t.labels[now.Name] = now.Type.Labels
 		}
-		if why := c.whyUnreadable(db, t, t.Columns[i], now.Type); why != "" && t.plan.uses(now.Name) {
+		if why := c.whyUnreadable(t, t.Columns[i], now.Type); why != "" && t.plan.uses(now.Name) {
 			return nil, needsUser("%s", why)
 		}
 	}
@@ -235,17 +235,12 @@ func sameType(a, b *planv1.Type) bool {
 var namingType = regexp.MustCompile(`^(reg[a-z]+|aclitem)(\[\])?$`)
 
 // whyUnreadable says why a SQL job cannot use a column, or returns "".
-func (c *config) whyUnreadable(db *session, t *table, col column, typ *planv1.Type) string {
-	encoding := db.pg.ParameterStatus("server_encoding")
-	isText := slices.Contains([]planv1.Kind{planv1.Kind_KIND_TEXT, planv1.Kind_KIND_VARCHAR, planv1.Kind_KIND_CHAR, planv1.Kind_KIND_JSONB}, typ.Kind)
+func (c *config) whyUnreadable(t *table, col column, typ *planv1.Type) string {
 	switch {
 	case !col.Readable:
 		return fmt.Sprintf("the user may not read the column %q of %s; have its owner run: GRANT SELECT ON %[2]s TO %s;", col.Name, t.Name, c.user())
 	case namingType.MatchString(typ.Name):
 		return fmt.Sprintf("the column %q of %s has the type %s, whose text changes without a change of the row; leave the column out", col.Name, t.Name, typ.Name)
-	case isText && encoding != "UTF8", typ.Name != "" && lacksEncoding(db.pg):
-		return fmt.Sprintf("the column %q of %s holds text in the encoding %s, which has another order and other lengths than UTF-8; "+
-			"leave the column out, or use a database with the encoding UTF8", col.Name, t.Name, encoding)
 	}
 	return ""
 }
