@@ -49,6 +49,11 @@ func parse(s *Session, t *planv1.Type, text string) (Value, error) {
 	case planv1.Kind_KIND_JSONB:
 		return parseJSONB(text)
 	}
+	return ParseText(text)
+}
+
+// ParseText returns a text, or an error if PostgreSQL could not store it.
+func ParseText(text string) (Value, error) {
 	if !utf8.ValidString(text) || strings.IndexByte(text, 0) >= 0 {
 		return Value{}, errEncoding
 	}

@@ -1,0 +1,94 @@
+package scalar
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// maxArguments is PostgreSQL's limit for a function.
+const maxArguments = 100
+
+// IsAggregate reports whether a name is that of a supported aggregate. Bind refuses the other aggregates by name.
+func IsAggregate(name string) bool { return expr.IsAggregate(name) }
+
+// IsFunction reports whether a name is that of a built-in function or aggregate that Holdfast supports or refuses by name.
+func IsFunction(name string) bool {
+	return expr.IsFunction(name) || alternative(name) != "" || typeKinds[name] != planv1.Kind_KIND_UNSPECIFIED
+}
+
+func (b *Binder) function(n *ast.FuncCall) (*planv1.Expr, error) {
+	name, _ := builtinName(n.Funcname)
+	if kind, ok := typeKinds[name]; ok && len(n.Args) == 1 && checkPlainCall(name, n) == nil {
+		return b.cast(n.Args[0], value.TypeOf(kind))
+	}
+	switch {
+	case !expr.IsFunction(name):
+		return nil, unknownFunction(name)
+	case IsAggregate(name) && n.Over == nil:
+		return nil, refusal.At(-1, "42803", "the aggregate function %s is not allowed here", name)
+	case n.FuncVariadic && len(n.Args) == 2 && strings.HasPrefix(name, "jsonb_extract_path"):
+		return b.withTextArray(name, n.Args[0], n.Args[1])
+	}
+	if err := checkPlainCall(name, n); err != nil {
+		return nil, err
+	}
+	switch {
+	case name == "regexp_match":
+		return nil, unsupported("regexp_match without a subscript", "write (regexp_match(text, pattern))[1], or test with text ~ pattern")
+	case name == "age" && len(n.Args) == 1:
+		return nil, unsupported("age with one argument", clockHint)
+	case name == "to_jsonb" && len(n.Args) == 1 && (n.Args[0].GetAConst().GetSval() != nil || n.Args[0].GetAConst().GetIsnull()):
+		return nil, refusal.At(-1, "42804", "could not determine the type of the argument of to_jsonb").WithHint("add ::text")
+	case name == "make_interval":
+		return b.makeInterval(n.Args)
+	case name == "extract" && b.Session.Version < 14:
+		name = "date_part"
+	}
+	return b.call(name, n.Args...)
+}
+
+func checkPlainCall(name string, n *ast.FuncCall) error {
+	switch {
+	case n.Over != nil:
+		return unsupported("the window function "+name, windowHint)
+	case n.AggStar || n.AggDistinct || n.AggFilter != nil || len(n.AggOrder) > 0:
+		return refusal.At(-1, "42809", "%s is not an aggregate function, and takes no *, DISTINCT, FILTER or ORDER BY", name)
+	case n.FuncVariadic:
+		return unsupported("VARIADIC", "list the arguments")
+	case len(n.Args) > maxArguments:
+		return refusal.At(-1, "54023", "cannot pass more than %d arguments to a function", maxArguments)
+	}
+	return nil
+}
+
+var intervalParameters = []string{"years", "months", "weeks", "days", "hours", "mins", "secs"}
+
+// makeInterval binds the only function whose arguments may have names.
+func (b *Binder) makeInterval(nodes []*ast.Node) (*planv1.Expr, error) {
+	zero := constant(value.Int(0), planv1.Kind_KIND_INT4)
+	args := slices.Repeat([]*planv1.Expr{zero}, len(intervalParameters))
+	named := false
+	for place, n := range nodes {
+		offset := Offset(n)
+		if arg := n.GetNamedArgExpr(); arg != nil {
+			place, n, named = slices.Index(intervalParameters, arg.Name), arg.Arg, true
+		} else if named {
+			return nil, refusal.At(offset, "42601", "positional argument cannot follow named argument")
+		}
+		if place < 0 || place >= len(args) || args[place] != zero {
+			return nil, refusal.At(offset, "42883", "make_interval takes each of %s at most once", strings.Join(intervalParameters, ", "))
+		}
+		var err error
+		if args[place], err = b.Bind(n); err != nil {
+			return nil, err
+		}
+	}
+	return b.apply("make_interval", args...)
+}

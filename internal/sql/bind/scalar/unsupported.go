@@ -1,0 +1,114 @@
+package scalar
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/holdfast-io/holdfast/internal/spelling"
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+)
+
+const (
+	clockHint  = "a maintained result cannot depend on the clock; select the time, and compare it when you read the result"
+	windowHint = "use GROUP BY and a join; row_number, rank and dense_rank work in a subquery in FROM, under a limit such as WHERE rank <= 3"
+	arrayHint  = "an array can only be written out, as in x = ANY (ARRAY[1, 2]); otherwise use a jsonb or a table"
+)
+
+var (
+	errRow   = unsupported("a row as a value", "compare two rows, as in (a, b) = (c, d), or use the fields one by one")
+	errArray = unsupported("an array as a value", arrayHint)
+)
+
+// unsupported returns a refusal to which Bind adds the position.
+func unsupported(construct, hint string) error { return refusal.Unsupported(-1, construct, hint) }
+
+// alternatives has hints for functions that people often ask for.
+var alternatives = []struct{ names, hint string }{
+	{"now clock_timestamp statement_timestamp transaction_timestamp timeofday", clockHint},
+	{"random gen_random_uuid uuidv4 uuidv7 nextval", "a row must always give the same result; derive a value from its key with md5"},
+	{"ln log log10 exp cbrt sin cos tan asin acos atan atan2", "its last digit depends on the database's version or machine; apply it when you read the result"},
+	{"width_bucket", "write floor((x - low) * count / (high - low)) + 1"},
+	{"stddev stddev_pop stddev_samp variance var_pop var_samp corr covar_pop covar_samp", "compute it from count(x), sum(x) and sum(x * x)"},
+	{"string_agg array_agg json_agg jsonb_agg json_object_agg jsonb_object_agg", "keep a row for each element, and aggregate when you read the result"},
+	{"percentile_cont percentile_disc mode bit_and bit_or", "count the rows of each value, and aggregate when you read the result"},
+	{"any_value", "use min or max"},
+	{"row_number rank dense_rank lag lead first_value last_value nth_value ntile percent_rank cume_dist", windowHint},
+	{"unnest generate_series jsonb_array_elements jsonb_array_elements_text jsonb_each jsonb_each_text jsonb_object_keys regexp_split_to_table",
+		"no function may return several rows; join with a table or with VALUES"},
+	{"regexp_matches", "write (regexp_match(text, pattern))[1]"},
+	{"string_to_array regexp_split_to_array", "use split_part"},
+	{"array_length cardinality array_to_string array_position", arrayHint},
+	{"json_build_object json_build_array to_json row_to_json", "use jsonb_build_object, jsonb_build_array or to_jsonb"},
+	{"jsonb_set jsonb_insert", "use || with jsonb_build_object"},
+	{"jsonb_path_query jsonb_path_query_first jsonb_path_exists", "use ->, ->>, #>> or @>"},
+	{"overlaps", "write start1 < end2 AND start2 < end1"},
+	{"to_number", "remove other characters with replace, and cast to numeric"},
+	{"similar_to_escape", "use LIKE, or a regular expression with ~"},
+}
+
+func alternative(name string) string {
+	for _, a := range alternatives {
+		if slices.Contains(strings.Fields(a.names), name) {
+			return a.hint
+		}
+	}
+	return ""
+}
+
+// dialects maps functions of other databases to those of PostgreSQL.
+var dialects = map[string]string{
+	"ifnull": "coalesce", "nvl": "coalesce", "if": "CASE", "iif": "CASE", "len": "length", "instr": "strpos", "date_format": "to_char",
+	"strftime": "to_char", "year": "extract", "month": "extract", "day": "extract", "hour": "extract", "time_bucket": "date_bin",
+	"from_unixtime": "to_timestamp", "regexp_extract": "regexp_match", "json_extract": "jsonb_extract_path",
+}
+
+func unknownFunction(name string) error {
+	if hint := alternative(name); hint != "" {
+		return unsupported("the function "+name+"()", hint)
+	}
+	missing := refusal.At(-1, "42883", "function %s does not exist or is not supported", name)
+	if nearest := cmp.Or(dialects[name], spelling.Nearest(name, expr.FunctionNames())); nearest != "" {
+		return missing.WithHint("did you mean %s?", nearest)
+	}
+	return missing.WithHint("a script can define it with CREATE FUNCTION ... RETURN expression")
+}
+
+func unsupportedNode(n *ast.Node) error {
+	switch node := n.GetNode().(type) {
+	case *ast.Node_SubLink:
+		return unsupported("a subquery in an expression", "join with the subquery in FROM; for NOT EXISTS, use LEFT JOIN and IS NULL")
+	case *ast.Node_ColumnRef:
+		return refusal.At(-1, "42703", "column %q does not exist", ColumnName(n))
+	case *ast.Node_ParamRef:
+		return refusal.At(-1, "42P02", "there is no parameter $%d", node.ParamRef.Number)
+	case *ast.Node_RowExpr:
+		return errRow
+	case *ast.Node_AArrayExpr:
+		return errArray
+	case *ast.Node_NamedArgExpr:
+		return unsupported("a named argument", "give the arguments in their order")
+	case *ast.Node_GroupingFunc:
+		return unsupported("GROUPING", "combine several groupings with UNION ALL")
+	case *ast.Node_SetToDefault:
+		return unsupported("DEFAULT", "leave the column out, or write its value")
+	case *ast.Node_SqlvalueFunction:
+		name := strings.TrimSuffix(strings.TrimPrefix(node.SqlvalueFunction.Op.String(), "SVFOP_"), "_N")
+		if strings.Contains(name, "TIME") || strings.Contains(name, "DATE") {
+			return unsupported(name, clockHint)
+		}
+		return unsupported(name, "write the name as a constant")
+	case *ast.Node_XmlExpr, *ast.Node_XmlSerialize:
+		return unsupported("XML", "")
+	case nil:
+		return refusal.At(-1, "42601", "an expression is missing")
+	}
+	name := string(content(n).Descriptor().Name())
+	if strings.HasPrefix(name, "Json") {
+		return unsupported("the syntax of SQL/JSON", "use ->, ->>, #>>, jsonb_typeof or jsonb_build_object")
+	}
+	return unsupported("the construct "+name, "")
+}

@@ -1,0 +1,134 @@
+package expr
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// function is a row of the table of functions.
+type function struct {
+	// number is stored in plans. If a function's result changes, the function gets a new number.
+	number uint32
+	name   string
+	// overloads is like "int4 int4: int4, text text...: text". The last parameter may end in "..." to repeat, and a parameter that ends
+	// in "?" may be left out. A function without overloads has its own rule in Apply.
+	overloads string
+	traits    traits
+	build     builder
+}
+
+type traits uint8
+
+const (
+	total     traits = 1 << iota // never fails
+	nullable                     // may be NULL although no argument is
+	lenient                      // may have a value although an argument is NULL
+	neverNull                    // is never NULL
+	equates                      // needs the equality of its arguments' type and collation
+	orders                       // needs their order
+	absent                       // is refused, and listed only so that calls resolve as in PostgreSQL
+)
+
+// signature is one overload of a function.
+type signature struct {
+	*function
+	parameters []planv1.Kind
+	required   int
+	variadic   bool
+	result     planv1.Kind
+}
+
+var (
+	byNumber = map[uint32]*function{}
+	byName   = map[string][]*signature{}
+)
+
+func init() {
+	for _, group := range table {
+		for i := range group.functions {
+			f := &group.functions[i]
+			byNumber[f.number] = f
+			for overload := range strings.SplitSeq(f.overloads, ", ") {
+				byName[f.name] = append(byName[f.name], parseSignature(f, overload))
+			}
+		}
+	}
+}
+
+func parseSignature(f *function, overload string) *signature {
+	parameters, result, _ := strings.Cut(cmp.Or(overload, "any any...: any"), ": ")
+	s := &signature{function: f, result: kindNamed(result), variadic: strings.HasSuffix(parameters, "...")}
+	for parameter := range strings.FieldsSeq(parameters) {
+		name := strings.TrimRight(parameter, ".?")
+		s.parameters = append(s.parameters, kindNamed(name))
+		if name == parameter {
+			s.required++
+		}
+	}
+	return s
+}
+
+func kindNamed(name string) planv1.Kind {
+	if name == "any" {
+		return anyKind
+	}
+	return planv1.Kind(planv1.Kind_value["KIND_"+strings.ToUpper(name)])
+}
+
+func (s *signature) accepts(count int) bool {
+	return count >= s.required && (s.variadic || count <= len(s.parameters))
+}
+
+func (s *signature) parameter(i int) planv1.Kind { return s.parameters[min(i, len(s.parameters)-1)] }
+
+func (f *function) takes(count int) bool {
+	return slices.ContainsFunc(byName[f.name], func(s *signature) bool { return s.function == f && s.accepts(count) })
+}
+
+// each returns a pattern of overloads once for each of the types, which replace T.
+func each(types, pattern string) string {
+	var overloads []string
+	for name := range strings.FieldsSeq(types) {
+		overloads = append(overloads, strings.ReplaceAll(pattern, "T", name))
+	}
+	return strings.Join(overloads, ", ")
+}
+
+// pairs returns the overloads for all pairs of the types. An empty result stands for the later type of the pair.
+func pairs(types, result string) string {
+	var overloads []string
+	names := strings.Fields(types)
+	for i, left := range names {
+		for j, right := range names {
+			overloads = append(overloads, left+" "+right+": "+cmp.Or(result, names[max(i, j)]))
+		}
+	}
+	return strings.Join(overloads, ", ")
+}
+
+func isOperator(name string) bool { return name != "" && strings.Trim(name, "+-*/<>=~!@#%^&|`?") == "" }
+
+// TakesArray reports whether the right side of an operator is an array of texts. Apply takes its elements as separate arguments.
+func TakesArray(operator string) bool {
+	return isOperator(operator) && byName[operator] != nil && byName[operator][0].variadic
+}
+
+// IsFunction reports whether a query can call a function or an aggregate by this name.
+func IsFunction(name string) bool {
+	return byName[name] != nil && !isOperator(name) && byName[name][0].number >= firstFunction
+}
+
+// FunctionNames returns the sorted names of the supported functions and aggregates.
+func FunctionNames() []string {
+	names := []string{"coalesce", "greatest", "least", "nullif"}
+	for _, f := range byNumber {
+		if IsFunction(f.name) && f.traits&absent == 0 {
+			names = append(names, f.name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -1,0 +1,139 @@
+package expr
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+)
+
+var jsonbType = value.TypeOf(jsonb)
+
+// parseDocument returns the jsonb of a computed text.
+func parseDocument(s string) (value.Value, error) {
+	if len(s) > value.MaxSize {
+		return null, value.ErrTooLarge
+	}
+	return value.Parse(nil, jsonbType, s)
+}
+
+func jsonJoin(left, right value.Value) (value.Value, error) {
+	a, b := document(left), document(right)
+	if !a.IsObject() || !b.IsObject() {
+		a, b = asArray(a), asArray(b)
+	}
+	var comma value.JSONB
+	if min(len(a), len(b)) > len("[]") {
+		comma = ","
+	}
+	return parseDocument(string(a[:len(a)-1] + comma + b[1:]))
+}
+
+// rewrite returns a container with changed members. `change` returns "" to drop a member.
+func rewrite(j value.JSONB, change func(key, member value.JSONB) value.JSONB) value.JSONB {
+	var members []string
+	for key, member := range j.Members {
+		switch member = change(key, member); {
+		case member == "":
+		case key == "":
+			members = append(members, string(member))
+		default:
+			members = append(members, string(key+": "+member))
+		}
+	}
+	return j[:1] + value.JSONB(strings.Join(members, ", ")) + j[len(j)-1:]
+}
+
+func jsonDelete(c *call) (Func, error) {
+	byIndex := c.kind(1) == integer
+	return c.onBoth(func(v, which value.Value) (value.Value, error) {
+		j, index := document(v), which.Int()
+		if !isContainer(j) || byIndex && j.IsObject() {
+			return null, value.Errorf(value.CodeInvalidParameter, "cannot delete by %s from a jsonb %s", value.KindName(c.kind(1)), jsonType(j))
+		}
+		if index < 0 {
+			index += memberCount(j)
+		}
+		return c.found(rewrite(j, func(key, member value.JSONB) value.JSONB {
+			index--
+			if byIndex && index == -1 || !byIndex && isNamed(key, member, which.Text()) {
+				return ""
+			}
+			return member
+		}))
+	})
+}
+
+func stripNulls(s string) string { return string(stripMember("", value.JSONB(s))) }
+
+func stripMember(key, member value.JSONB) value.JSONB {
+	switch {
+	case key != "" && member == "null":
+		return ""
+	case isContainer(member):
+		return rewrite(member, stripMember)
+	}
+	return member
+}
+
+// wholeHours matches a timestamp with its offset in hours, to which JSON adds minutes.
+var wholeHours = regexp.MustCompile(`(T.*[-+]\d\d)( BC)?$`)
+
+// appendAsJSON appends the argument i as to_jsonb converts it. A key is always a string.
+func (c *call) appendAsJSON(dst []byte, i int, v value.Value, isKey bool) []byte {
+	if v.IsNull() {
+		return append(dst, "null"...)
+	}
+	kind := c.kind(i)
+	printed := string(value.AppendText(nil, c.Session, c.exprs[i].Type, v))
+	switch kind {
+	case boolean:
+		printed = strconv.FormatBool(v.Bool())
+	case timestamp, timestamptz:
+		printed = wholeHours.ReplaceAllString(strings.Replace(printed, " ", "T", 1), "$1:00$2")
+	}
+	if !isKey && (kind == boolean || kind == jsonb || isNumber(kind) && !strings.ContainsAny(printed, "NI")) {
+		return append(dst, printed...)
+	}
+	return value.AppendQuoted(dst, printed)
+}
+
+// buildJSON returns a function that puts its arguments between two brackets, which may be empty.
+func buildJSON(opening, closing string) builder {
+	isKey := func(i int) bool { return opening == "{" && i%2 == 0 }
+	return func(c *call) (Func, error) {
+		return func(row value.Row) (value.Value, error) {
+			values, err := c.evaluate(make(value.Row, 0, 8), row)
+			if err != nil || opening == "" && values[0].IsNull() {
+				return null, err
+			}
+			out, separator := []byte(opening), ""
+			for i := 0; i < len(values) && len(out) <= value.MaxSize; i++ {
+				if isKey(i) && values[i].IsNull() {
+					return null, value.Errorf(value.CodeInvalidParameter, "argument %d: key must not be null", i+1)
+				}
+				out = c.appendAsJSON(append(out, separator...), i, values[i], isKey(i))
+				separator = ","
+				if isKey(i) {
+					separator = ":"
+				}
+			}
+			return parseDocument(string(out) + closing)
+		}, c.checkJSONArguments(isKey)
+	}
+}
+
+func (c *call) checkJSONArguments(isKey func(int) bool) (err error) {
+	for i, e := range c.exprs {
+		switch kind := kindOf(e); {
+		case kind == other:
+			return unsupported(describeCall(c.name, c.exprs), passedOnHint)
+		case isKey(i) && (kind == jsonb || i == len(c.exprs)-1):
+			return unsupported(describeCall(c.name, c.exprs), "give pairs of a key, which is no jsonb, and a value")
+		case kind == interval:
+			err = c.checkOutput(e.Type)
+		}
+	}
+	return err
+}
