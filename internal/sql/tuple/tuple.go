@@ -27,7 +27,7 @@ const (
 const (
 	// Open means that the rows are those of the database between two transactions. Text is the position in its log.
 	// For a sink, Open ends a release: there is one record for each followed database, whose source has the uid New[0], or else one
-	// without a position.
+	// without a position. Old has the tokens of the previous release, or "0", and of this one.
 	Open Op = iota + 16
 	// Moving means that Open will follow soon, so a cut should wait for it. Text is the reason.
 	Moving
@@ -37,6 +37,9 @@ const (
 
 // SurrogateKey is the name of the key column of a result without a natural key. Its type is bytea, and it is the last field of a row.
 const SurrogateKey = "_holdfast_key"
+
+// WeightField is the field with the weight of a row, in a sink that gets changes.
+const WeightField = "_holdfast_weight"
 
 // Presence says whether a field has a value.
 type Presence byte

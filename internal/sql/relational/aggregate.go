@@ -1,0 +1,274 @@
+package relational
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+)
+
+// aggregate keeps the accumulators of each group, and emits the old and new rows of the changed groups at each step.
+type aggregate struct {
+	*node
+	groups *groups
+	stored Values
+	// `arguments` has the state of each call that keeps its arguments, and nil for the others.
+	arguments []*bag
+	// `started` is set once this attempt has made sure that an aggregate without keys has its row.
+	started  bool
+	expected []Ref
+	scratch  []byte
+}
+
+func newAggregate(n *node) (a *aggregate, err error) {
+	spec := n.spec.GetAggregate()
+	a = &aggregate{node: n, arguments: make([]*bag, len(spec.GetCalls()))}
+	for i, c := range spec.GetCalls() {
+		if !keepsArguments(n.spec, c) {
+			continue
+		}
+		if a.arguments[i], err = n.bag(callState(i)); err != nil {
+			return nil, err
+		}
+	}
+	if a.groups, err = newGroups(n.chain, spec); err != nil {
+		return nil, err
+	}
+	a.stored, err = n.chain.host.Values(n.index, groupsState)
+	return a, err
+}
+
+func (a *aggregate) process(_ int, deltas []delta) error {
+	a.expected = a.expected[:0]
+	for _, d := range deltas {
+		a.expected = append(a.expected, Ref{Key: d.key})
+	}
+	a.stored.Expect(a.expected)
+	for i := range deltas {
+		if err := a.add(&deltas[i]); err != nil {
+			return err
+		}
+	}
+	for i, arguments := range a.arguments {
+		if arguments == nil {
+			continue
+		}
+		if err := a.keepArguments(i, deltas); err != nil {
+			return err
+		}
+	}
+	if !a.chain.exceeds(a.groups.size) {
+		return nil
+	}
+	return a.flush()
+}
+
+// add adds a delta to its group. It sets the weight of a failed row to 0.
+func (a *aggregate) add(d *delta) error {
+	g, err := a.group(d.key, d.row)
+	if err != nil {
+		return err
+	}
+	if d.combined != nil {
+		a.groups.size += len(d.combined)
+		return g.merge(d.combined)
+	}
+	if cause := a.groups.check(d.row); cause != nil {
+		err = a.fail(cause, d.weight, a.spec.GetAppends())
+		d.weight = 0
+		return err
+	}
+	a.groups.add(g, d.row, d.weight)
+	return nil
+}
+
+// group returns the group of a row, and reads it from state if this is its first change.
+func (a *aggregate) group(key []byte, row value.Row) (*group, error) {
+	if g := a.groups.byKey[string(key)]; g != nil {
+		return g, nil
+	}
+	g := a.groups.create(key, row)
+	stored, err := a.stored.Get(key)
+	if stored == nil || err != nil {
+		return g, err
+	}
+	a.groups.size += len(stored)
+	g.storedBytes = len(stored)
+	if err := g.merge(stored); err != nil {
+		return nil, err
+	}
+	g.emitted = a.outcome(g)
+	return g, nil
+}
+
+func (a *aggregate) outcome(g *group) (o outcome) {
+	keys := a.groups.keys
+	if keys > 0 && len(g.spellings) == 0 {
+		return outcome{}
+	}
+	o = outcome{exists: true, row: a.chain.values.take(keys + len(g.accumulators))}
+	_, o.err = value.DecodeRow(o.row[:0], g.spellings.first())
+	for i := 0; i < len(g.accumulators) && o.err == nil; i++ {
+		o.row[keys+i], o.err = g.accumulators[i].Result()
+	}
+	return o
+}
+
+// keepArguments stores the arguments of call i.
+func (a *aggregate) keepArguments(i int, deltas []delta) error {
+	c := a.groups.calls[i]
+	var entries []entry
+	var expected []Ref
+	for _, d := range deltas {
+		argument := d.row[c.GetColumn():][:1]
+		if d.weight == 0 || argument[0].IsNull() {
+			continue
+		}
+		e, err := a.argumentEntry(c, argument, d.weight)
+		if err != nil {
+			return err
+		}
+		entries = append(entries, e)
+		expected = append(expected, Ref{d.key, e.field})
+	}
+	a.arguments[i].Expect(expected)
+	for n, e := range entries {
+		if err := a.keepArgument(i, expected[n].Key, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *aggregate) argumentEntry(c call, argument value.Row, weight int64) (entry, error) {
+	if c.order != nil {
+		return a.chain.sorted(c.order, argument, weight)
+	}
+	a.scratch = shortKey(value.AppendKey(a.scratch[:0], c.GetArgumentType(), argument[0]))
+	return entry{field: a.chain.bytes.clone(a.scratch), row: a.chain.encode(argument), count: weight}, nil
+}
+
+// keepArgument stores an argument. A distinct value is stored with its spellings, of which the accumulator has the first.
+func (a *aggregate) keepArgument(i int, key []byte, e entry) error {
+	if a.groups.calls[i].order != nil {
+		_, err := a.arguments[i].add(key, e)
+		return err
+	}
+	old, err := a.arguments[i].get(key, e.field)
+	if err != nil {
+		return err
+	}
+	var forms spellings
+	if old.count > 0 {
+		forms.merge(&decoder{rest: old.row})
+	}
+	before := forms.first()
+	forms.add(e.row, e.count)
+	if forms.negative() {
+		return errNegative
+	}
+	a.scratch = forms.append(a.scratch[:0])
+	a.arguments[i].replace(key, old, entry{row: a.scratch, count: old.count + e.count})
+	if before == forms.first() {
+		return nil
+	}
+	accumulator := a.groups.byKey[string(key)].accumulators[i]
+	return errors.Join(addEncoded(accumulator, before, -1), addEncoded(accumulator, forms.first(), 1))
+}
+
+func addEncoded(to expr.Accumulator, encoded string, weight int64) error {
+	if encoded == "" {
+		return nil
+	}
+	v, err := decodeValue(encoded)
+	if err == nil {
+		to.Add(v, weight)
+	}
+	return err
+}
+
+func (a *aggregate) step(uint64) error {
+	if a.groups.keys == 0 && !a.started {
+		a.started = true
+		if _, err := a.group(onlyKey, nil); err != nil {
+			return err
+		}
+	}
+	return a.flush()
+}
+
+func (a *aggregate) flush() error {
+	changed := a.groups.take()
+	for i := range a.arguments {
+		if err := a.refreshExtremes(i, changed); err != nil {
+			return err
+		}
+	}
+	a.expected = a.expected[:0]
+	for _, g := range changed {
+		a.expected = append(a.expected, Ref{Key: g.key})
+	}
+	a.stored.Expect(a.expected)
+	for _, g := range changed {
+		if err := a.flushGroup(g); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refreshExtremes finds the result of call i for the groups whose minimum or maximum was retracted.
+func (a *aggregate) refreshExtremes(i int, changed []*group) error {
+	var stale []*extreme
+	var expected []Ref
+	for _, g := range changed {
+		if x, ok := g.accumulators[i].(*extreme); ok && x.stale {
+			stale = append(stale, x)
+			expected = append(expected, Ref{Key: g.key})
+		}
+	}
+	if len(stale) > 0 {
+		a.arguments[i].Expect(expected)
+	}
+	for n, x := range stale {
+		if err := x.refresh(a.arguments[i], expected[n].Key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *aggregate) flushGroup(g *group) error {
+	if g.spellings.negative() {
+		return errNegative
+	}
+	now := a.outcome(g)
+	var data []byte
+	if now.exists {
+		a.scratch = g.append(a.scratch[:0])
+		data = a.scratch
+	}
+	a.added += uint64(len(data))
+	a.removed += uint64(g.storedBytes)
+	if err := a.stored.Put(g.key, data); err != nil {
+		return err
+	}
+	if now.exists == g.emitted.exists && now.err == nil && g.emitted.err == nil && slices.Equal(now.row, g.emitted.row) {
+		return nil
+	}
+	if err := a.emitOutcome(now, 1); err != nil {
+		return err
+	}
+	return a.emitOutcome(g.emitted, -1)
+}
+
+func (a *aggregate) emitOutcome(o outcome, weight int64) error {
+	switch {
+	case !o.exists:
+		return nil
+	case o.err != nil:
+		return a.fail(o.err, weight, false)
+	}
+	return a.emit(o.row, weight)
+}

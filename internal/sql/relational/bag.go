@@ -1,0 +1,139 @@
+package relational
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
+
+// pieceBytes is the size above which a row is stored in pieces, because the nodes limit the size of a field.
+const pieceBytes = 60 << 10
+
+// bag stores counted rows under keys and fields.
+type bag struct {
+	Maps
+	pieces Maps
+	node   *node
+	buffer []byte
+}
+
+// entry is a field of a bag. A missing entry has the count 0.
+type entry struct {
+	field []byte
+	row   []byte
+	count int64
+	// `partners` is the number of rows that match this row, on the outer side of a join.
+	partners int64
+}
+
+func (n *node) bag(name string) (*bag, error) {
+	entries, err := n.chain.host.Maps(n.index, name)
+	if err != nil {
+		return nil, err
+	}
+	pieces, err := n.chain.host.Maps(n.index, name+piecesSuffix)
+	return &bag{Maps: entries, pieces: pieces, node: n}, err
+}
+
+func (b *bag) get(key, field []byte) (entry, error) {
+	data, err := b.Get(key, field)
+	if data == nil || err != nil {
+		return entry{field: field}, err
+	}
+	return b.decode(key, field, data)
+}
+
+func (b *bag) decode(key, field, data []byte) (entry, error) {
+	d := decoder{rest: data}
+	e := entry{field: field, count: d.int(), partners: d.int()}
+	pieces := d.int()
+	e.row = slices.Clip(d.rest)
+	for i := range int(pieces) {
+		piece, err := b.pieces.Get(key, pieceField(field, i))
+		if piece == nil {
+			return e, cmp.Or(err, errMalformed)
+		}
+		e.row = append(e.row, piece...)
+	}
+	return e, d.err
+}
+
+func pieceField(field []byte, i int) []byte {
+	return binary.BigEndian.AppendUint32(slices.Clip(field), uint32(i))
+}
+
+func piecesOf(row []byte) int {
+	if len(row) <= pieceBytes {
+		return 0
+	}
+	return (len(row) + pieceBytes - 1) / pieceBytes
+}
+
+// replace changes the entry `old` into e, which has the same field.
+func (b *bag) replace(key []byte, old, e entry) {
+	if old.count != 0 {
+		b.node.removed += uint64(len(old.field) + len(old.row))
+	}
+	if e.count == 0 {
+		b.replacePieces(key, old, nil)
+		b.Put(key, old.field, nil)
+		return
+	}
+	b.node.added += uint64(len(old.field) + len(e.row))
+	b.replacePieces(key, old, e.row)
+	b.buffer = binary.AppendVarint(b.buffer[:0], e.count)
+	b.buffer = binary.AppendVarint(b.buffer, e.partners)
+	b.buffer = binary.AppendVarint(b.buffer, int64(piecesOf(e.row)))
+	if piecesOf(e.row) == 0 {
+		b.buffer = append(b.buffer, e.row...)
+	}
+	b.Put(key, old.field, b.buffer)
+}
+
+func (b *bag) replacePieces(key []byte, old entry, row []byte) {
+	for i := piecesOf(row); i < piecesOf(old.row); i++ {
+		b.pieces.Put(key, pieceField(old.field, i), nil)
+	}
+	if piecesOf(row) == 0 || bytes.Equal(old.row, row) {
+		return
+	}
+	for i := range piecesOf(row) {
+		b.pieces.Put(key, pieceField(old.field, i), row[i*pieceBytes:min((i+1)*pieceBytes, len(row))])
+	}
+}
+
+func (b *bag) remove(key []byte, old entry) { b.replace(key, old, entry{}) }
+
+// sum adds e's count to the stored one, takes the rest of e, and returns the new count, which may be negative.
+func (b *bag) sum(key []byte, e entry) (int64, error) {
+	old, err := b.get(key, e.field)
+	if err != nil {
+		return 0, err
+	}
+	e.count += old.count
+	b.replace(key, old, e)
+	return e.count, nil
+}
+
+// add is like sum, for rows whose retractions follow them.
+func (b *bag) add(key []byte, e entry) (int64, error) {
+	count, err := b.sum(key, e)
+	if count < 0 {
+		return 0, errNegative
+	}
+	return count, err
+}
+
+// visitor gets an entry, and reports whether the scan should continue.
+type visitor func(entry) (bool, error)
+
+func (b *bag) scan(key []byte, visit visitor) error {
+	return b.Scan(key, func(field, data []byte) (bool, error) {
+		e, err := b.decode(key, field, data)
+		if err != nil {
+			return false, err
+		}
+		return visit(e)
+	})
+}

@@ -1,0 +1,227 @@
+package relational
+
+import (
+	"cmp"
+	"errors"
+	"math"
+
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// DefaultMaxPairs is the default of [Options.MaxPairs].
+const DefaultMaxPairs = 20_000_000
+
+// Options are the settings of a job that are not part of its plan.
+type Options struct {
+	// MaxPairs limits the pairs that a subtask of a join may form for one result, if they far outnumber its input.
+	MaxPairs int64
+	// Skip leaves out the rows that fail. Their errors are still added up, so that a later version can do without Skip.
+	Skip bool
+}
+
+// Chain is the part of a plan that one subtask runs. It is not safe for concurrent use, and is unusable after an error.
+type Chain struct {
+	plan    *planv1.Plan
+	host    Host
+	options Options
+	session *value.Session
+	// `nodes` is in the order of the plan.
+	nodes []*node
+	// `inbox` holds the rows that have arrived from other subtasks, all for the same side.
+	inbox   batch
+	buffers []*int
+	work    int
+	ended   bool
+
+	values  slab[value.Value]
+	bytes   slab[byte]
+	decoded value.Row
+	encoded []byte
+}
+
+// NewChain creates the operator `head`, and the later ones that the host has in the same chain.
+func NewChain(p *planv1.Plan, head int, host Host, options Options) (*Chain, error) {
+	session, err := value.NewSession(p.GetSession())
+	if err != nil {
+		return nil, err
+	}
+	options.MaxPairs = cmp.Or(options.MaxPairs, DefaultMaxPairs)
+	c := &Chain{plan: p, host: host, options: options, session: session}
+	if c.inbox.to, err = c.open(head); err != nil {
+		return nil, err
+	}
+	for i, o := range p.GetOperators() {
+		for input, in := range o.GetInputs() {
+			if from := c.find(int(in.GetOperator())); from != nil {
+				err = errors.Join(err, from.connect(i, input))
+			}
+		}
+	}
+	return c, err
+}
+
+func (c *Chain) find(index int) *node {
+	for _, n := range c.nodes {
+		if n.index == index {
+			return n
+		}
+	}
+	return nil
+}
+
+// open returns the node of an operator, and creates it if necessary.
+func (c *Chain) open(index int) (_ *node, err error) {
+	if n := c.find(index); n != nil {
+		return n, nil
+	}
+	n := &node{chain: c, index: index, spec: c.plan.GetOperators()[index]}
+	c.nodes = append(c.nodes, n)
+	n.operator, err = newOperator(n)
+	return n, err
+}
+
+// Read takes a record of the source at the chain's head.
+func (c *Chain) Read(key, record []byte) error {
+	return c.nodes[0].operator.(*reader).read(key, record)
+}
+
+// Reject takes a record that the source's connector could not read.
+func (c *Chain) Reject(cause error) error {
+	c.nodes[0].in++
+	return c.nodes[0].fail(cause, 1, true)
+}
+
+// Flush passes the records so far through the chain.
+func (c *Chain) Flush() error {
+	if err := c.inbox.flush(); err != nil {
+		return err
+	}
+	for _, n := range c.nodes {
+		for _, e := range n.edges {
+			if err := e.local.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Step emits everything that belongs before the barrier of a checkpoint, and stores all that the operators keep in memory (rule Q2).
+func (c *Chain) Step(checkpoint uint64) error {
+	if c.ended {
+		return nil
+	}
+	return c.step(checkpoint)
+}
+
+// endOfInput takes the place of a checkpoint's id in the last step.
+const endOfInput = math.MaxInt64
+
+// End is the last step, after the end of all input.
+func (c *Chain) End() error {
+	c.ended = true
+	return c.step(endOfInput)
+}
+
+func (c *Chain) step(checkpoint uint64) error {
+	if err := c.inbox.flush(); err != nil {
+		return err
+	}
+	for _, n := range c.nodes {
+		if err := n.endStep(checkpoint); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Moving reports whether the chain's source will soon be between two transactions, and is not now (rule Q7).
+func (c *Chain) Moving() bool {
+	r, ok := c.nodes[0].operator.(*reader)
+	return ok && r.place.Op == tuple.Moving
+}
+
+// Totals counts the rows of an operator since its chain was created.
+type Totals struct {
+	Operator         int
+	In, Out, Skipped uint64
+	// StateAdded and StateRemoved count bytes.
+	StateAdded, StateRemoved uint64
+	// Held says why the operator kept its output back at the last step.
+	Held string
+}
+
+// Totals returns the totals of each operator.
+func (c *Chain) Totals() (all []Totals) {
+	for _, n := range c.nodes {
+		all = append(all, Totals{n.index, n.in, n.out, n.skipped, n.added, n.removed, n.held})
+	}
+	return all
+}
+
+// Bytes returns the memory that the operators use outside their state.
+func (c *Chain) Bytes() (total int) {
+	for _, size := range c.buffers {
+		total += *size
+	}
+	return total
+}
+
+// track registers the size of a buffer.
+func (c *Chain) track(size *int) { c.buffers = append(c.buffers, size) }
+
+// exceeds reports whether a tracked buffer of this size must be emptied.
+func (c *Chain) exceeds(size int) bool { return size > c.host.BufferBytes()/len(c.buffers) }
+
+// The host makes room after paceBytes of work, in which each row counts at least rowWork.
+const paceBytes, rowWork = 1 << 20, 512
+
+// pace notes work on a row of the given size. Every loop whose length depends on the state must call it.
+func (c *Chain) pace(size int) error {
+	c.work += rowWork + size
+	if c.work < paceBytes {
+		return nil
+	}
+	c.work = 0
+	return c.host.MakeRoom()
+}
+
+func (c *Chain) decode(encoded []byte) (_ value.Row, err error) {
+	c.decoded, err = value.DecodeRow(c.decoded[:0], string(encoded))
+	return c.values.clone(c.decoded), err
+}
+
+func (c *Chain) encode(row value.Row) []byte {
+	c.encoded = value.AppendRow(c.encoded[:0], row)
+	return c.bytes.clone(c.encoded)
+}
+
+// hashed returns the entry of a row whose field is its hash.
+func (c *Chain) hashed(row value.Row, weight int64) entry {
+	encoded := c.encode(row)
+	return entry{field: appendHash(c.bytes.take(hashBytes)[:0], encoded), row: encoded, count: weight}
+}
+
+// sorted returns the entry of a row whose field sorts in the given order.
+func (c *Chain) sorted(order []*planv1.SortKey, row value.Row, weight int64) (_ entry, err error) {
+	encoded := c.encode(row)
+	if c.encoded, err = appendSortKey(c.encoded[:0], order, row); err != nil {
+		return entry{}, err
+	}
+	c.encoded = sortedField(c.encoded, encoded)
+	return entry{field: c.bytes.clone(c.encoded), row: encoded, count: weight}, nil
+}
+
+func (c *Chain) compileAll(all []*planv1.Expr) (functions []expr.Func, _ error) {
+	for _, e := range all {
+		f, err := expr.Compile(c.session, e)
+		if err != nil {
+			return nil, err
+		}
+		functions = append(functions, f)
+	}
+	return functions, nil
+}

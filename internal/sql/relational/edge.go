@@ -1,0 +1,127 @@
+package relational
+
+import "github.com/holdfast-io/holdfast/internal/sql/value"
+
+// edge runs the stateless steps between two operators, and takes the rows to the receiver.
+type edge struct {
+	from     *node
+	relation int
+	steps    []step
+	keyOf    keyFunc
+	// keepsUnmatched is set if the receiver needs the rows without a key.
+	keepsUnmatched bool
+	// `remote` is nil if the receiver is in this chain.
+	remote   Writer
+	local    batch
+	combiner *combiner
+	// `errors` has the weights of the errors that are not sent yet.
+	errors      map[string]int64
+	key, record []byte
+}
+
+func (n *node) connect(receiver, input int) (err error) {
+	c := n.chain
+	to := c.plan.GetOperators()[receiver]
+	in := to.GetInputs()[input]
+	e := &edge{from: n, relation: int(in.GetRelation()), remote: c.host.Edge(receiver, input), errors: map[string]int64{}}
+	e.local.side = int(in.GetSide())
+	e.keepsUnmatched = joinSide(to, e.local.side).GetOuter()
+	n.edges = append(n.edges, e)
+	if e.steps, err = c.compileSteps(in.GetSteps()); err != nil {
+		return err
+	}
+	if e.keyOf, err = c.partitioning(to, e.local.side); err != nil {
+		return err
+	}
+	switch {
+	case e.remote == nil:
+		e.local.to, err = c.open(receiver)
+	case combines(to):
+		e.combiner, err = newCombiner(e, to)
+	}
+	return err
+}
+
+func (e *edge) put(row value.Row, weight int64) error {
+	for _, apply := range e.steps {
+		next, nextWeight, err := apply(row, weight)
+		if err != nil {
+			return e.fail(err, weight)
+		}
+		if nextWeight == 0 {
+			return nil
+		}
+		row, weight = next, nextWeight
+	}
+	key, err := e.keyOf(e.key[:0], row)
+	switch {
+	case err != nil:
+		return e.fail(err, weight)
+	case key != nil:
+		e.key = key
+	case !e.keepsUnmatched:
+		return nil
+	}
+	switch {
+	case e.combiner != nil:
+		return e.combiner.add(key, row, weight)
+	case e.remote != nil:
+		return e.sendRow(key, row, weight)
+	case key != nil:
+		key = e.from.chain.bytes.clone(key)
+	}
+	return e.local.add(delta{row: row, weight: weight, key: key})
+}
+
+func (e *edge) fail(cause error, weight int64) error {
+	text, err := e.from.classify(cause, weight, e.from.emitsFinal())
+	if text == "" {
+		return err
+	}
+	return e.addError(text, weight)
+}
+
+// maxUnsentErrors limits the different errors that an edge adds up.
+const maxUnsentErrors = 256
+
+func (e *edge) addError(text string, weight int64) error {
+	e.errors[text] += weight
+	if len(e.errors) < maxUnsentErrors {
+		return nil
+	}
+	return e.flushErrors()
+}
+
+func (e *edge) flushErrors() error {
+	for text, weight := range e.errors {
+		if weight == 0 {
+			continue
+		}
+		if err := e.sendError(text, weight); err != nil {
+			return err
+		}
+	}
+	clear(e.errors)
+	return nil
+}
+
+// endStep sends everything that the edge has collected, and the reports on the checkpoint.
+func (e *edge) endStep(checkpoint uint64) error {
+	if e.combiner != nil {
+		if err := e.combiner.flush(); err != nil {
+			return err
+		}
+	}
+	if err := e.local.flush(); err != nil {
+		return err
+	}
+	for _, r := range e.from.reports {
+		if r.checkpoint != checkpoint {
+			continue
+		}
+		if err := e.sendReport(r); err != nil {
+			return err
+		}
+	}
+	return e.flushErrors()
+}

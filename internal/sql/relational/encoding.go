@@ -1,0 +1,111 @@
+package relational
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+const (
+	hashBytes = 16
+	// maxKeyBytes is the length above which a key is replaced by its hash.
+	maxKeyBytes = 256
+	// maxSortBytes is the length at which a sort key is cut off in a field. The nodes keep only short fields in order.
+	maxSortBytes = 512
+)
+
+// onlyKey is the key of rows that are not partitioned.
+var onlyKey = []byte{0}
+
+// appendHash appends a hash that users cannot make collide by their choice of values.
+func appendHash(dst, data []byte) []byte {
+	sum := sha256.Sum256(data)
+	return append(dst, sum[:hashBytes]...)
+}
+
+// shortKey turns the concatenated keys of some values into a key for state, in place.
+func shortKey(key []byte) []byte {
+	switch {
+	case len(key) == 0:
+		return append(key, onlyKey...)
+	case len(key) > maxKeyBytes:
+		return appendHash(key[:0], key)
+	}
+	return key
+}
+
+// sortedField appends the hash of an encoded row to the start of the row's sort key.
+func sortedField(sortKey, row []byte) []byte {
+	return appendHash(sortKey[:min(len(sortKey), maxSortBytes)], row)
+}
+
+// columnsKey returns the key of some columns of a row, and reuses the memory of `room`.
+func columnsKey(room []byte, columns []*planv1.Column, key []uint32, row value.Row) []byte {
+	room = room[:0]
+	for _, i := range key {
+		room = value.AppendKey(room, columns[i].GetType(), row[i])
+	}
+	return shortKey(room)
+}
+
+func appendSortKey(dst []byte, order []*planv1.SortKey, row value.Row) (_ []byte, err error) {
+	for _, k := range order {
+		if dst, err = value.AppendSortKey(dst, k, row[k.GetColumn()]); err != nil {
+			return nil, err
+		}
+	}
+	return dst, nil
+}
+
+func appendSized[T string | []byte](dst []byte, data T) []byte {
+	return append(binary.AppendVarint(dst, int64(len(data))), data...)
+}
+
+// decoder reads what binary.AppendVarint and appendSized have written. After an error it returns zero values.
+type decoder struct {
+	rest []byte
+	err  error
+}
+
+func (d *decoder) int() int64 {
+	v, n := binary.Varint(d.rest)
+	if n <= 0 {
+		*d = decoder{err: errMalformed}
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return v
+}
+
+func (d *decoder) sized() []byte {
+	n := d.int()
+	if n < 0 || n > int64(len(d.rest)) {
+		*d = decoder{err: errMalformed}
+		return nil
+	}
+	data := d.rest[:n]
+	d.rest = d.rest[n:]
+	return data
+}
+
+// slab hands out short slices from larger allocations. It never reuses memory.
+type slab[T any] struct{ free []T }
+
+const slabElements = 512
+
+func (s *slab[T]) take(n int) []T {
+	if n > len(s.free) {
+		s.free = make([]T, max(n, slabElements))
+	}
+	taken := s.free[:n:n]
+	s.free = s.free[n:]
+	return taken
+}
+
+func (s *slab[T]) clone(from []T) []T {
+	to := s.take(len(from))
+	copy(to, from)
+	return to
+}

@@ -1,0 +1,61 @@
+package relational
+
+import "errors"
+
+// errorCount adds up the errors that reach an operator with one subtask (rule Q6). Only the total decides, so a release may reword
+// an error between a row and its retraction.
+type errorCount struct {
+	node  *node
+	total number
+	texts *bag
+}
+
+func newErrorCount(n *node) (*errorCount, error) {
+	total, err := n.number("errors")
+	if err != nil {
+		return nil, err
+	}
+	texts, err := n.bag(errorsState)
+	return &errorCount{n, total, texts}, err
+}
+
+func (c *errorCount) add(text string, weight int64) error {
+	if _, err := c.texts.sum(onlyKey, entry{field: appendHash(nil, []byte(text)), row: []byte(text), count: weight}); err != nil {
+		return err
+	}
+	return c.total.add(weight)
+}
+
+// hold returns why the operator may not release at a step, or "".
+func (c *errorCount) hold(checkpoint uint64, side int) (string, error) {
+	if hold := c.node.hold(checkpoint, side); hold != "" || c.node.chain.options.Skip {
+		return hold, nil
+	}
+	total, err := c.total.get()
+	if total == 0 || err != nil {
+		return "", err
+	}
+	if total < 0 {
+		return "", errNegative
+	}
+	var text string
+	err = c.texts.scan(onlyKey, func(e entry) (bool, error) {
+		text = string(e.row)
+		return e.count < 0, nil
+	})
+	if err != nil {
+		return "", err
+	}
+	return c.node.failing(checkpoint, text)
+}
+
+// failing returns the hold for an error. An error that remains at the end of the input fails the job.
+func (n *node) failing(checkpoint uint64, text string) (string, error) {
+	if checkpoint == endOfInput {
+		return "", &RowError{n.index, errors.New(text)}
+	}
+	return FailingQuery + text, nil
+}
+
+// FailingQuery begins the reason of a hold that only a correction of the input can lift.
+const FailingQuery = "the query fails on the current input: "

@@ -1,0 +1,116 @@
+package relational
+
+import (
+	"math"
+	"math/rand/v2"
+)
+
+// gate adds up the changes of its results, and releases them at each step without a hold (rule Q4).
+type gate struct {
+	*node
+	output  *output
+	results []*result
+	errors  *errorCount
+	// `token` identifies the last release, and is 0 before the first (rule Q13).
+	token number
+}
+
+func newGate(n *node) (g *gate, err error) {
+	g = &gate{node: n}
+	if g.output, err = newOutput(n); err != nil {
+		return nil, err
+	}
+	if g.errors, err = newErrorCount(n); err != nil {
+		return nil, err
+	}
+	for i := range n.spec.GetGate().GetResults() {
+		r, err := newResult(g, i)
+		if err != nil {
+			return nil, err
+		}
+		g.results = append(g.results, r)
+	}
+	g.token, err = n.number("token")
+	return g, err
+}
+
+func (g *gate) process(side int, deltas []delta) error { return g.results[side].add(deltas) }
+
+func (g *gate) countError(_ int, text string, weight int64) error { return g.errors.add(text, weight) }
+
+func (g *gate) step(checkpoint uint64) (err error) {
+	if g.held, err = g.closedBy(checkpoint); err != nil {
+		return err
+	}
+	if g.held == "" {
+		return g.release(checkpoint)
+	}
+	for _, r := range g.results {
+		if err := r.pending.store(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// closedBy returns why the gate stays closed at a step, or "".
+func (g *gate) closedBy(checkpoint uint64) (string, error) {
+	if hold, err := g.errors.hold(checkpoint, anySide); hold != "" || err != nil {
+		return hold, err
+	}
+	for _, r := range g.results {
+		duplicates, err := r.duplicates.get()
+		if err != nil {
+			return "", err
+		}
+		if duplicates > 0 {
+			return g.failing(checkpoint, "the result has several rows for one key of "+r.GetName())
+		}
+	}
+	return "", nil
+}
+
+func (g *gate) release(checkpoint uint64) error {
+	previous, err := g.token.get()
+	if err != nil {
+		return err
+	}
+	for _, r := range g.results {
+		if err := r.release(previous == 0); err != nil {
+			return err
+		}
+	}
+	token := 1 + rand.Int64N(math.MaxInt64)
+	if err := g.token.set(token); err != nil {
+		return err
+	}
+	positions := map[string]string{}
+	for _, r := range g.reports {
+		if r.checkpoint == checkpoint {
+			positions[g.chain.plan.GetOperators()[r.source].GetUid()] = r.position
+		}
+	}
+	return g.output.endRelease(positions, previous, token)
+}
+
+// direct is a gate whose rows only append, and so need not wait.
+type direct struct{ *output }
+
+func newDirect(n *node) (direct, error) {
+	o, err := newOutput(n)
+	return direct{o}, err
+}
+
+func (d direct) process(side int, deltas []delta) error {
+	for _, one := range deltas {
+		if err := d.writeCopies(side, one.row, one.weight); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d direct) step(uint64) error {
+	d.repeated = 0
+	return nil
+}

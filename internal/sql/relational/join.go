@@ -1,0 +1,100 @@
+package relational
+
+import "bytes"
+
+// join keeps the rows of both sides under their keys. A row of an outer side is stored with the number of its partners.
+type join struct {
+	pairs
+	stored        [2]*bag
+	entries       []entry
+	own, opposite []Ref
+}
+
+func newJoin(n *node) (j *join, err error) {
+	j = &join{}
+	if j.pairs, err = newPairs(n, n.spec.GetAppends()); err != nil {
+		return nil, err
+	}
+	if j.stored[left], err = n.bag(leftState); err != nil {
+		return nil, err
+	}
+	j.stored[right], err = n.bag(rightState)
+	return j, err
+}
+
+func (j *join) step(checkpoint uint64) error {
+	if j.hold(checkpoint, anySide) == "" {
+		j.startCount()
+	}
+	return nil
+}
+
+func (j *join) process(side int, deltas []delta) error {
+	j.entries = j.entries[:0]
+	j.own = j.own[:0]
+	j.opposite = j.opposite[:0]
+	for _, d := range deltas {
+		e := j.chain.hashed(d.row, d.weight)
+		j.entries = append(j.entries, e)
+		if d.key != nil {
+			j.own = append(j.own, Ref{d.key, e.field})
+			j.opposite = append(j.opposite, Ref{Key: d.key})
+		}
+	}
+	j.stored[side].Expect(j.own)
+	j.stored[1-side].Expect(j.opposite)
+	for i := 0; i < len(deltas); i++ {
+		// An update of a column that this join does not use must not visit the row's partners.
+		if e := j.entries[i:]; len(e) > 1 && e[0].count == -e[1].count && bytes.Equal(e[0].field, e[1].field) {
+			i++
+			continue
+		}
+		if err := j.apply(side, deltas[i], j.entries[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *join) apply(side int, d delta, e entry) error {
+	if d.key == nil {
+		return j.emitUnmatched(side, d.row, d.weight)
+	}
+	err := j.stored[1-side].scan(d.key, func(other entry) (bool, error) {
+		if matches, err := j.emitPair(side, d, other); !matches || err != nil {
+			return true, err
+		}
+		if j.sides[side].GetOuter() {
+			e.partners += other.count
+		}
+		return true, j.addPartners(1-side, d.key, other, d.weight)
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := j.stored[side].add(d.key, e); err != nil || e.partners > 0 {
+		return err
+	}
+	return j.emitUnmatched(side, d.row, d.weight)
+}
+
+// addPartners changes the partners of a stored row. A row of an outer side has nulls exactly while it has no partner.
+func (j *join) addPartners(side int, key []byte, old entry, partners int64) error {
+	if !j.sides[side].GetOuter() {
+		return nil
+	}
+	e := old
+	e.partners += partners
+	j.stored[side].replace(key, old, e)
+	if old.partners != 0 && e.partners != 0 {
+		return nil
+	}
+	row, err := j.chain.decode(e.row)
+	if err != nil {
+		return err
+	}
+	if e.partners == 0 {
+		return j.emitUnmatched(side, row, e.count)
+	}
+	return j.emitUnmatched(side, row, -e.count)
+}

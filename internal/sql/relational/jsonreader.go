@@ -1,0 +1,193 @@
+package relational
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// jsonReader reads the rows of topics and files.
+type jsonReader struct {
+	chain    *Chain
+	relation *planv1.Relation
+	object   *jsonObject
+	// `envelope` is set if the records have Debezium's form.
+	envelope *rows.Binder
+	// `fields` has the JSON of each column of the current record, and keyFields has that of the record's key.
+	fields, keyFields []rows.Value
+}
+
+func newJSONReader(c *Chain, s *planv1.Source) *jsonReader {
+	relation := s.GetRelations()[0]
+	width := len(relation.GetColumns())
+	r := &jsonReader{chain: c, relation: relation, object: &jsonObject{}, fields: make([]rows.Value, width), keyFields: make([]rows.Value, width)}
+	for i, column := range relation.GetColumns() {
+		path := column.GetField()
+		if len(path) == 0 {
+			path = []string{column.GetName()}
+		}
+		r.object.add(path, i)
+	}
+	if s.GetEncoding() == planv1.Encoding_ENCODING_CHANGES {
+		r.envelope = newBinder([]string{"op", "key", "before", "after"})
+	}
+	return r
+}
+
+func newBinder(names []string) *rows.Binder {
+	return (&rows.Converter{IgnoreUnknown: true, FoldNames: true}).NewBinder(names)
+}
+
+// read returns the row or the change of a record. A tombstone may have neither.
+func (r *jsonReader) read(key, record []byte) (_ value.Row, found bool, _ error) {
+	switch {
+	case r.envelope != nil && record != nil:
+		row, err := r.readEnvelope(record)
+		return row, true, err
+	case r.envelope == nil && r.relation.GetChanges():
+		op := tuple.Upsert
+		if rows.Value(record).IsNull() {
+			op = tuple.Delete
+		}
+		row, err := r.readChange(op, key, record, false)
+		return row, true, err
+	case record == nil:
+		return nil, false, nil
+	}
+	clear(r.fields)
+	err := r.object.find(record, r.fields)
+	row := r.chain.values.take(len(r.fields))
+	for i := 0; i < len(row) && err == nil; i++ {
+		row[i], err = r.column(i)
+	}
+	return row, true, err
+}
+
+func (r *jsonReader) readEnvelope(record []byte) (value.Row, error) {
+	parts, err := r.envelope.Bind(record)
+	if err != nil {
+		return nil, err
+	}
+	op, key, before, after := string(parts[0]), parts[1], parts[2], parts[3]
+	if op == `"d"` {
+		return r.readChange(tuple.Delete, key, before, false)
+	}
+	return r.readChange(tuple.Upsert, key, after, op == `"u"`)
+}
+
+// readChange reads a change of the row with a key. If `partial` is set, absent fields keep their values.
+func (r *jsonReader) readChange(op tuple.Op, key, object rows.Value, partial bool) (_ value.Row, err error) {
+	clear(r.fields)
+	if !object.IsNull() {
+		err = r.object.find(object, r.fields)
+	}
+	if err == nil {
+		err = r.completeKey(key)
+	}
+	c := change{op: op, row: newChangeRow(r.chain, r.relation)}
+	for i := 0; i < len(c.row) && err == nil; i++ {
+		switch {
+		case op == tuple.Delete && !slices.Contains(r.relation.GetKey(), uint32(i)):
+		case partial && r.fields[i] == nil:
+			c.keep(i)
+		default:
+			c.row[i], err = r.column(i)
+		}
+	}
+	return c.pack(), err
+}
+
+// completeKey takes the columns of the primary key that the row lacks from the record's key. That is an object, or the one column.
+func (r *jsonReader) completeKey(key []byte) error {
+	columns := r.relation.GetKey()
+	for _, i := range columns {
+		switch {
+		case !r.fields[i].IsNull():
+		case bytes.HasPrefix(key, []byte("{")):
+			clear(r.keyFields)
+			if err := r.object.find(key, r.keyFields); err != nil {
+				return err
+			}
+			r.fields[i] = r.keyFields[i]
+		case len(columns) == 1 && key != nil:
+			r.fields[i] = scalarKey(key)
+		}
+		if r.fields[i].IsNull() {
+			return fmt.Errorf("neither the record nor its key has the column %s of the primary key", r.relation.GetColumns()[i].GetName())
+		}
+	}
+	return nil
+}
+
+// scalarKey returns a record's key as a JSON string, unless it is one.
+func scalarKey(key []byte) rows.Value {
+	if v, err := rows.ParseValue(key); err == nil && v.IsText() {
+		return v
+	}
+	return rows.Quote(string(key))
+}
+
+func (r *jsonReader) column(i int) (v value.Value, err error) {
+	column, field := r.relation.GetColumns()[i], r.fields[i]
+	switch {
+	case field.IsNull():
+	case r.envelope != nil && column.GetType().GetKind() == planv1.Kind_KIND_JSONB && field.IsText():
+		v, err = value.Parse(r.chain.session, column.GetType(), string(field.Unquoted())) // Debezium quotes documents
+	default:
+		v, err = value.ParseJSON(r.chain.session, column.GetType(), field)
+	}
+	if err != nil {
+		return v, fmt.Errorf("column %s: %w", column.GetName(), err)
+	}
+	if v.IsNull() && column.GetNotNull() {
+		return v, fmt.Errorf("column %s is declared NOT NULL, but its field is null or absent", column.GetName())
+	}
+	return v, nil
+}
+
+// jsonObject is a tree of the fields that columns read.
+type jsonObject struct {
+	// `columns` read this value as a whole.
+	columns  []int
+	names    []string
+	children []*jsonObject
+	binder   *rows.Binder
+}
+
+func (o *jsonObject) add(path []string, column int) {
+	if len(path) == 0 {
+		o.columns = append(o.columns, column)
+		return
+	}
+	if !slices.Contains(o.names, path[0]) {
+		o.names = append(o.names, path[0])
+		o.children = append(o.children, &jsonObject{})
+	}
+	o.children[slices.Index(o.names, path[0])].add(path[1:], column)
+}
+
+// find sets the JSON of each column that the object has.
+func (o *jsonObject) find(object []byte, columns []rows.Value) error {
+	if o.binder == nil {
+		o.binder = newBinder(o.names)
+	}
+	fields, err := o.binder.Bind(object)
+	for i, field := range fields {
+		child := o.children[i]
+		for _, column := range child.columns {
+			columns[column] = field
+		}
+		if len(child.names) == 0 || field.IsNull() {
+			continue
+		}
+		if err := child.find(field, columns); err != nil {
+			return rows.InColumn(o.names[i], err)
+		}
+	}
+	return err
+}

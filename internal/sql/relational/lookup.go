@@ -1,0 +1,108 @@
+package relational
+
+// lookup joins each left row once with the right side. Left rows wait for a step at which the right side is neither held nor has
+// errors, so they never see a part of a transaction or of the first reading.
+type lookup struct {
+	pairs
+	stored   *bag
+	waiting  *pending
+	errors   *errorCount
+	keyOf    keyFunc
+	expected []Ref
+}
+
+func newLookup(n *node) (l *lookup, err error) {
+	l = &lookup{}
+	if l.pairs, err = newPairs(n, true); err != nil {
+		return nil, err
+	}
+	if l.stored, err = n.bag(rightState); err != nil {
+		return nil, err
+	}
+	if l.waiting, err = newPending(n, onlyKey); err != nil {
+		return nil, err
+	}
+	if l.errors, err = newErrorCount(n); err != nil {
+		return nil, err
+	}
+	l.keyOf, err = n.chain.joinKey(n.spec, left)
+	return l, err
+}
+
+func (l *lookup) countError(side int, text string, weight int64) error {
+	if side != right {
+		return nil
+	}
+	return l.errors.add(text, weight)
+}
+
+func (l *lookup) process(side int, deltas []delta) error {
+	entries := make([]entry, len(deltas))
+	l.expected = l.expected[:0]
+	for i, d := range deltas {
+		entries[i] = l.chain.hashed(d.row, d.weight)
+		l.expected = append(l.expected, Ref{d.key, entries[i].field})
+	}
+	if side == left {
+		return l.waiting.add(entries)
+	}
+	l.stored.Expect(l.expected)
+	for i, d := range deltas {
+		if _, err := l.stored.add(d.key, entries[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *lookup) step(checkpoint uint64) (err error) {
+	if l.held, err = l.errors.hold(checkpoint, right); err != nil {
+		return err
+	}
+	if l.held != "" {
+		return l.waiting.store()
+	}
+	defer l.startCount()
+	return l.waiting.drain(nil, l.join)
+}
+
+func (l *lookup) join(entries []sortedEntry) (err error) {
+	deltas := make([]delta, len(entries))
+	l.expected = l.expected[:0]
+	for i, e := range entries {
+		d := &deltas[i]
+		d.weight = e.count
+		if d.row, err = l.chain.decode(e.row); err != nil {
+			return err
+		}
+		if d.key, err = l.keyOf(nil, d.row); err != nil {
+			return err
+		}
+		if d.key != nil {
+			l.expected = append(l.expected, Ref{Key: d.key})
+		}
+	}
+	l.stored.Expect(l.expected)
+	for _, d := range deltas {
+		if err := l.joinRow(d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *lookup) joinRow(d delta) error {
+	if d.key == nil {
+		return l.emitUnmatched(left, d.row, d.weight)
+	}
+	matched := false
+	err := l.stored.scan(d.key, func(other entry) (bool, error) {
+		matches, err := l.emitPair(left, d, other)
+		matched = matched || matches
+		return true, err
+	})
+	if matched || err != nil {
+		return err
+	}
+	return l.emitUnmatched(left, d.row, d.weight)
+}

@@ -1,0 +1,231 @@
+package relational
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// delta is a row with a weight. Nobody changes its row or key.
+type delta struct {
+	row    value.Row
+	weight int64
+	// `key` partitions the receiver's state. It is nil for a row that cannot have a partner in a join.
+	key []byte
+	// `combined` is a group that a sender has aggregated, in place of a row.
+	combined []byte
+}
+
+// operator is the part of a node that depends on its kind.
+type operator interface {
+	// process takes rows of one side. It may change the slice, but must not keep it.
+	process(side int, deltas []delta) error
+	// step emits what the operator has collected, and stores what it keeps in memory.
+	step(checkpoint uint64) error
+}
+
+// errorCounter is an operator that waits while its input has errors.
+type errorCounter interface {
+	countError(side int, text string, weight int64) error
+}
+
+func newOperator(n *node) (operator, error) {
+	switch kind := n.spec.GetKind().(type) {
+	case *planv1.Operator_Source:
+		return newReader(n), nil
+	case *planv1.Operator_Table:
+		return newTable(n)
+	case *planv1.Operator_Join:
+		return newJoin(n)
+	case *planv1.Operator_Aggregate:
+		return newAggregate(n)
+	case *planv1.Operator_Top:
+		return newTop(n)
+	case *planv1.Operator_Lookup:
+		return newLookup(n)
+	case *planv1.Operator_Gate:
+		if kind.Gate.GetDirect() {
+			return newDirect(n)
+		}
+		return newGate(n)
+	}
+	return nil, fmt.Errorf("this release does not know the kind of the operator %s", n.spec.GetUid())
+}
+
+// node is an operator in a chain.
+type node struct {
+	operator operator
+	chain    *Chain
+	index    int
+	spec     *planv1.Operator
+	edges    []*edge
+	// `reports` has what the sources have said about the next barrier.
+	reports []report
+
+	// These fields are described in Totals.
+	in, out, skipped uint64
+	added, removed   uint64
+	held             string
+}
+
+// report is a source's word on one checkpoint (rule Q5).
+type report struct {
+	checkpoint uint64
+	source     int
+	// `side` is the side of the operator on which the report has arrived.
+	side int
+	// Either `hold` says why the source holds the gates, or `position` is its place in the database's log.
+	hold, position string
+}
+
+func (n *node) addReport(r report) {
+	same := func(o report) bool { return o.checkpoint == r.checkpoint && o.source == r.source && o.side == r.side }
+	if !slices.ContainsFunc(n.reports, same) {
+		n.reports = append(n.reports, r)
+	}
+}
+
+// anySide stands for all sides of an operator.
+const anySide = -1
+
+// hold returns why a source before the given side holds a checkpoint, or "".
+func (n *node) hold(checkpoint uint64, side int) string {
+	for _, r := range n.reports {
+		if r.checkpoint == checkpoint && r.hold != "" && (side == anySide || r.side == side) {
+			return r.hold
+		}
+	}
+	return ""
+}
+
+func (n *node) endStep(checkpoint uint64) error {
+	if err := n.operator.step(checkpoint); err != nil {
+		return err
+	}
+	for _, e := range n.edges {
+		if err := e.endStep(checkpoint); err != nil {
+			return err
+		}
+	}
+	n.reports = slices.DeleteFunc(n.reports, func(r report) bool { return r.checkpoint <= checkpoint })
+	return nil
+}
+
+func (n *node) emit(row value.Row, weight int64) error { return n.emitTo(0, row, weight) }
+
+func (n *node) emitTo(relation int, row value.Row, weight int64) error {
+	n.out++
+	for _, e := range n.edges {
+		if e.relation != relation {
+			continue
+		}
+		if err := e.put(row, weight); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// emitEncoded emits a row from state.
+func (n *node) emitEncoded(encoded []byte, weight int64) error {
+	row, err := n.chain.decode(encoded)
+	if err != nil {
+		return err
+	}
+	if err := n.chain.pace(len(encoded)); err != nil {
+		return err
+	}
+	return n.emit(row, weight)
+}
+
+// emitsFinal reports whether the operator never retracts a row.
+func (n *node) emitsFinal() bool {
+	if j := n.spec.GetJoin(); j != nil {
+		return n.spec.GetAppends() && !j.GetLeft().GetOuter() && !j.GetRight().GetOuter()
+	}
+	return n.spec.GetSource() != nil || n.spec.GetLookup() != nil
+}
+
+// maxErrorBytes limits the text of an error, which may quote a value.
+const maxErrorBytes = 300
+
+// fail handles the failure of a row inside the operator (rule Q6).
+func (n *node) fail(cause error, weight int64, final bool) error {
+	text, err := n.classify(cause, weight, final)
+	if text == "" {
+		return err
+	}
+	return n.addError(anySide, text, weight)
+}
+
+// classify returns the text with which a failure travels to the gates, or "" if the row is never retracted.
+func (n *node) classify(cause error, weight int64, final bool) (string, error) {
+	skip := n.chain.options.Skip
+	if final && !skip {
+		return "", &RowError{n.index, cause}
+	}
+	if skip && weight > 0 {
+		n.skipped += uint64(weight)
+		if err := n.chain.host.Skipped(n.index, cause); err != nil || final {
+			return "", err
+		}
+	}
+	text := cause.Error()
+	text = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
+	return fmt.Sprintf("%s, for a row of %s", text, n.spec.GetUid()), nil
+}
+
+// addError takes a weighted error, and passes it on.
+func (n *node) addError(side int, text string, weight int64) error {
+	if counter, ok := n.operator.(errorCounter); ok {
+		if err := counter.countError(side, text, weight); err != nil {
+			return err
+		}
+	}
+	for _, e := range n.edges {
+		if err := e.addError(text, weight); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A batch is processed when it has this many rows or bytes.
+const batchRows, batchBytes = 1024, 1 << 20
+
+// batch collects rows for an operator of the chain, so that their state is fetched together.
+type batch struct {
+	to     *node
+	side   int
+	deltas []delta
+	size   int
+}
+
+func (b *batch) add(d delta) error {
+	b.deltas = append(b.deltas, d)
+	for _, v := range d.row {
+		b.size += v.Size()
+	}
+	if len(b.deltas) < batchRows && b.size < batchBytes {
+		return nil
+	}
+	return b.flush()
+}
+
+func (b *batch) flush() error {
+	if len(b.deltas) == 0 {
+		return nil
+	}
+	b.to.in += uint64(len(b.deltas))
+	if err := b.to.operator.process(b.side, b.deltas); err != nil {
+		return err
+	}
+	work := b.size + rowWork*len(b.deltas)
+	clear(b.deltas)
+	b.deltas = b.deltas[:0]
+	b.size = 0
+	return b.to.chain.pace(work)
+}

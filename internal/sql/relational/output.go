@@ -1,0 +1,163 @@
+package relational
+
+import (
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// output encodes the rows of a gate for its sink.
+type output struct {
+	node *node
+	gate *planv1.Gate
+	sink Writer
+	// `labels` has the start of the JSON field of each column.
+	labels [][]byte
+	// `repeated` counts the further copies of rows in the current release.
+	repeated int64
+
+	fields            []tuple.Field
+	key, record, text []byte
+}
+
+func newOutput(n *node) (*output, error) {
+	to, err := n.chain.host.Sink(n.index)
+	o := &output{node: n, gate: n.spec.GetGate(), sink: to}
+	for _, column := range o.gate.GetResults()[0].GetColumns() {
+		o.labels = append(o.labels, rows.Label(column.GetName()))
+	}
+	return o, err
+}
+
+// copiesOf returns the operation for a weight, and how often it applies. A join of equal rows explodes only here.
+func (o *output) copiesOf(weight int64) (tuple.Op, int64, error) {
+	op := tuple.Insert
+	if weight < 0 {
+		op = tuple.Delete
+		weight = -weight
+	}
+	o.repeated += weight - 1
+	if limit := o.node.chain.options.MaxPairs; o.repeated > limit {
+		return 0, 0, fmt.Errorf(`%w: its result has more than %d duplicate rows. Check its joins, or SET "sql.max-pairs" higher`, ErrTooLarge, limit)
+	}
+	return op, weight, nil
+}
+
+// writeCopies writes a row of a result without a key.
+func (o *output) writeCopies(index int, row value.Row, weight int64) error {
+	op, copies, err := o.copiesOf(weight)
+	for ; copies > 0 && err == nil; copies-- {
+		err = o.write(index, op, row, nil)
+	}
+	return err
+}
+
+func (o *output) write(index int, op tuple.Op, row value.Row, surrogate []byte) error {
+	o.node.out++
+	if o.gate.GetEncoding() != planv1.Encoding_ENCODING_TUPLES {
+		return o.writeJSON(op, row)
+	}
+	o.fields = o.fields[:0]
+	o.text = o.text[:0]
+	for i, column := range o.gate.GetResults()[index].GetColumns() {
+		if row[i].IsNull() {
+			o.fields = append(o.fields, tuple.Field{})
+			continue
+		}
+		o.addField(value.AppendText(o.text, o.node.chain.session, column.GetType(), row[i]))
+	}
+	if surrogate != nil {
+		o.addField(hex.AppendEncode(append(o.text, `\x`...), surrogate))
+	}
+	if op == tuple.Delete {
+		return o.writeTuple(tuple.Record{Op: op, Table: index, Old: o.fields})
+	}
+	return o.writeTuple(tuple.Record{Op: op, Table: index, New: o.fields})
+}
+
+// addField adds the field that has been appended to the text.
+func (o *output) addField(text []byte) {
+	o.fields = append(o.fields, tuple.Field{Presence: tuple.Present, Text: text[len(o.text):]})
+	o.text = text
+}
+
+func (o *output) writeTuple(r tuple.Record) error {
+	o.record = r.Append(o.record[:0])
+	return o.send(nil, o.record)
+}
+
+func (o *output) send(key, record []byte) error {
+	if err := o.sink(key, record); err != nil {
+		return err
+	}
+	return o.node.chain.pace(len(record))
+}
+
+func (o *output) writeJSON(op tuple.Op, row value.Row) error {
+	if columns := o.gate.GetResults()[0].GetKey(); len(columns) > 0 {
+		o.key = append(o.key[:0], '{')
+		for _, i := range columns {
+			o.key = o.appendField(o.key, int(i), row)
+		}
+		o.key = rows.Close(o.key, '}')
+	}
+	weighted := o.gate.GetEncoding() == planv1.Encoding_ENCODING_CHANGES
+	if op == tuple.Delete && !weighted {
+		if o.key == nil {
+			return errNegative
+		}
+		return o.send(o.key, nil)
+	}
+	o.record = append(o.record[:0], '{')
+	for i := range o.labels {
+		o.record = o.appendField(o.record, i, row)
+	}
+	switch {
+	case weighted && op == tuple.Delete:
+		o.record = append(o.record, `"`+tuple.WeightField+`":-1,`...)
+	case weighted:
+		o.record = append(o.record, `"`+tuple.WeightField+`":1,`...)
+	}
+	o.record = rows.Close(o.record, '}')
+	return o.send(o.key, o.record)
+}
+
+func (o *output) appendField(dst []byte, i int, row value.Row) []byte {
+	dst = append(dst, o.labels[i]...)
+	dst = value.AppendJSON(dst, o.node.chain.session, o.gate.GetResults()[0].GetColumns()[i].GetType(), row[i])
+	return append(dst, ',')
+}
+
+func (o *output) clear(index int) error {
+	return o.writeTuple(tuple.Record{Op: tuple.Clear, Table: index})
+}
+
+// endRelease writes the position of each followed database, by the uid of its source (rule Q10).
+func (o *output) endRelease(positions map[string]string, previous, token int64) error {
+	o.repeated = 0
+	if o.gate.GetEncoding() != planv1.Encoding_ENCODING_TUPLES {
+		return nil
+	}
+	tokens := []tuple.Field{textField(strconv.FormatInt(previous, 10)), textField(strconv.FormatInt(token, 10))}
+	if len(positions) == 0 {
+		return o.writeTuple(tuple.Record{Op: tuple.Open, Old: tokens})
+	}
+	for _, uid := range slices.Sorted(maps.Keys(positions)) {
+		name := []tuple.Field{textField(uid)}
+		if err := o.writeTuple(tuple.Record{Op: tuple.Open, Old: tokens, New: name, Text: positions[uid]}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func textField(text string) tuple.Field {
+	return tuple.Field{Presence: tuple.Present, Text: []byte(text)}
+}

@@ -1,0 +1,97 @@
+package relational
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// The sides of a join.
+const left, right = 0, 1
+
+// pairs forms the rows of a join or a lookup.
+type pairs struct {
+	*node
+	sides     [2]*planv1.JoinSide
+	condition expr.Func
+	// `final` is set if no pair is ever retracted.
+	final bool
+	// `formed` counts the pairs since the last step without a hold, at which the operator had taken inBefore rows.
+	formed   int64
+	inBefore uint64
+}
+
+func newPairs(n *node, final bool) (p pairs, err error) {
+	j := joinOf(n.spec)
+	p = pairs{node: n, sides: [2]*planv1.JoinSide{j.GetLeft(), j.GetRight()}, final: final}
+	if j.GetCondition() != nil {
+		p.condition, err = expr.CompileFilter(n.chain.session, j.GetCondition())
+	}
+	return p, err
+}
+
+// padded returns a joined row with the values of one side, and the part that the other side would fill.
+func (p *pairs) padded(side int, row value.Row) (joined, rest value.Row) {
+	n := int(p.sides[left].GetWidth())
+	joined = p.chain.values.take(n + int(p.sides[right].GetWidth()))
+	if side == left {
+		copy(joined, row)
+		return joined, joined[n:]
+	}
+	copy(joined[n:], row)
+	return joined, joined[:n:n]
+}
+
+// emitUnmatched emits a row without a partner, if its side is outer.
+func (p *pairs) emitUnmatched(side int, row value.Row, weight int64) error {
+	if !p.sides[side].GetOuter() {
+		return nil
+	}
+	joined, _ := p.padded(side, row)
+	return p.emit(joined, weight)
+}
+
+// emitPair emits a row together with a stored row of the other side, and reports whether they match.
+func (p *pairs) emitPair(side int, d delta, other entry) (bool, error) {
+	if err := p.count(other); err != nil {
+		return false, err
+	}
+	joined, rest := p.padded(side, d.row)
+	if _, err := value.DecodeRow(rest[:0], string(other.row)); err != nil {
+		return false, err
+	}
+	weight := d.weight * other.count
+	if weight/other.count != d.weight {
+		return false, fmt.Errorf("%w: %s has more rows than a bigint can count", ErrTooLarge, p.spec.GetUid())
+	}
+	if p.condition != nil {
+		v, err := p.condition(joined)
+		if err != nil {
+			return false, p.fail(err, weight, p.final)
+		}
+		if !v.Bool() {
+			return false, nil
+		}
+	}
+	return true, p.emit(joined, weight)
+}
+
+// maxPairsPerRow is the ratio of pairs to input up to which a join may have any size.
+const maxPairsPerRow = 100
+
+func (p *pairs) count(other entry) error {
+	p.formed++
+	if taken := int64(p.in - p.inBefore); p.formed > p.chain.options.MaxPairs && p.formed > maxPairsPerRow*taken {
+		return fmt.Errorf(`%w: %s has formed more than %d pairs for only %d rows. Check its condition, or SET "sql.max-pairs" higher`,
+			ErrTooLarge, p.spec.GetUid(), p.chain.options.MaxPairs, taken)
+	}
+	return p.chain.pace(len(other.row))
+}
+
+// startCount starts to count pairs again.
+func (p *pairs) startCount() {
+	p.formed = 0
+	p.inBefore = p.in
+}

@@ -1,0 +1,62 @@
+package relational
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// keyFunc returns the key of a row in the memory of the empty slice `room`, or nil if the row cannot have a partner.
+type keyFunc func(room []byte, row value.Row) ([]byte, error)
+
+// partitioning returns the key by which an operator keeps the rows of one side.
+func (c *Chain) partitioning(o *planv1.Operator, side int) (keyFunc, error) {
+	if joinSide(o, side) != nil {
+		return c.joinKey(o, side)
+	}
+	columns := slices.Clone(o.GetTop().GetPartition())
+	for i, t := range o.GetAggregate().GetKeys() {
+		columns = append(columns, &planv1.SortKey{Column: uint32(i), Type: t})
+	}
+	if o.GetTable() != nil && !Single(o) {
+		relation := c.relationOf(o)
+		for _, i := range relation.GetKey() {
+			columns = append(columns, &planv1.SortKey{Column: i, Type: relation.GetColumns()[i].GetType()})
+		}
+	}
+	return func(key []byte, row value.Row) ([]byte, error) {
+		for _, k := range columns {
+			key = value.AppendKey(key, k.GetType(), row[k.GetColumn()])
+		}
+		return shortKey(key), nil
+	}, nil
+}
+
+// joinOf returns the join of a join or a lookup, and otherwise nil.
+func joinOf(o *planv1.Operator) *planv1.Join { return cmp.Or(o.GetJoin(), o.GetLookup().GetJoin()) }
+
+func joinSide(o *planv1.Operator, side int) *planv1.JoinSide {
+	if side == left {
+		return joinOf(o).GetLeft()
+	}
+	return joinOf(o).GetRight()
+}
+
+func (c *Chain) joinKey(o *planv1.Operator, side int) (keyFunc, error) {
+	keys := joinSide(o, side).GetKeys()
+	nullsMatch := make([]bool, len(keys))
+	copy(nullsMatch, joinOf(o).GetNullsMatch())
+	functions, err := c.compileAll(keys)
+	return func(key []byte, row value.Row) ([]byte, error) {
+		for i, f := range functions {
+			v, err := f(row)
+			if err != nil || v.IsNull() && !nullsMatch[i] {
+				return nil, err
+			}
+			key = value.AppendKey(key, keys[i].GetType(), v)
+		}
+		return shortKey(key), nil
+	}, err
+}

@@ -1,0 +1,147 @@
+package relational
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// reader is the operator of a source. It turns records into rows, or into changes for a table operator.
+type reader struct {
+	*node
+	source *planv1.Source
+	json   *jsonReader
+	record tuple.Record
+	// `place` says where a followed database's records have left the input.
+	place tuple.Record
+}
+
+func newReader(n *node) *reader {
+	r := &reader{node: n, source: n.spec.GetSource()}
+	switch {
+	case r.source.GetConnector() == nil:
+	case r.source.GetEncoding() == planv1.Encoding_ENCODING_TUPLES:
+		r.place = tuple.Record{Op: tuple.Held, Text: "the source is connecting to its database"}
+	default:
+		r.json = newJSONReader(n.chain, r.source)
+	}
+	return r
+}
+
+func (r *reader) process(int, []delta) error { return errMalformed }
+
+func (r *reader) read(key, record []byte) error {
+	switch {
+	case r.source.GetConnector() == nil:
+		return r.readValues()
+	case r.json == nil:
+		return r.readTuple(record)
+	}
+	r.in++
+	row, found, err := r.json.read(key, record)
+	if err != nil {
+		return r.fail(err, 1, true)
+	}
+	if !found {
+		return nil
+	}
+	return r.emit(row, 1)
+}
+
+func (r *reader) readValues() error {
+	for i, relation := range r.source.GetRelations() {
+		for _, values := range relation.GetValues() {
+			columns, err := r.chain.compileAll(values.GetValues())
+			if err != nil {
+				return err
+			}
+			row, err := r.chain.project(columns, nil)
+			if err != nil {
+				return &RowError{r.index, err}
+			}
+			if err := r.emitTo(i, row, 1); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (r *reader) readTuple(record []byte) error {
+	t := &r.record
+	if err := t.Decode(record); err != nil {
+		return err
+	}
+	if t.Op >= tuple.Open {
+		r.place = tuple.Record{Op: t.Op, Text: t.Text}
+		return nil
+	}
+	if r.place.Op == tuple.Open {
+		r.place = tuple.Record{Op: tuple.Moving}
+	}
+	r.in++
+	row, err := r.changeOf(t)
+	if err != nil {
+		return r.fail(err, 1, true)
+	}
+	return r.emitTo(t.Table, row, 1)
+}
+
+// changeOf returns the row that takes a change to the table operator.
+func (r *reader) changeOf(t *tuple.Record) (value.Row, error) {
+	relation := r.source.GetRelations()[t.Table]
+	c := change{op: t.Op, row: newChangeRow(r.chain, relation)}
+	if err := r.parse(relation, t.Old, c.row); err != nil {
+		return nil, err
+	}
+	// A bag without any used column has an empty old row.
+	if t.Op == tuple.Upsert && (len(t.Old) > 0 || len(relation.GetKey()) == 0) {
+		c.oldField = string(tableField(r.chain, relation, c.row))
+	}
+	for i, f := range t.New {
+		if f.Presence == tuple.Unchanged {
+			c.keep(i)
+		}
+	}
+	err := r.parse(relation, t.New, c.row)
+	return c.pack(), err
+}
+
+func (r *reader) parse(relation *planv1.Relation, fields []tuple.Field, into value.Row) (err error) {
+	for i, f := range fields {
+		column := relation.GetColumns()[i]
+		switch f.Presence {
+		case tuple.Null:
+			into[i] = value.Value{}
+		case tuple.Present:
+			if into[i], err = value.Parse(r.chain.session, column.GetType(), string(f.Text)); err != nil {
+				return fmt.Errorf("column %s of %s: %w", column.GetName(), relation.GetName(), err)
+			}
+		case tuple.Unchanged:
+		}
+	}
+	return nil
+}
+
+func (r *reader) step(checkpoint uint64) error {
+	own := report{checkpoint: checkpoint, source: r.index}
+	switch {
+	case checkpoint == endOfInput:
+		return nil
+	case r.place.Op == tuple.Open:
+		own.position = r.place.Text
+	case r.place.Op != 0:
+		own.hold = cmp.Or(r.place.Text, "the source is in the middle of a transaction")
+	case r.source.GetBounded() || r.source.GetConnector() == nil:
+		own.hold = r.spec.GetUid() + " has not reached the end of its input"
+	default:
+		own.hold = r.chain.host.Loading()
+	}
+	if own.hold != "" || own.position != "" {
+		r.addReport(own)
+	}
+	return nil
+}

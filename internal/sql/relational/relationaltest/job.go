@@ -1,0 +1,146 @@
+// Package relationaltest runs a whole plan in one process. A seed chooses the parallelism, the order in which records arrive, the
+// size of buffers, and the checkpoints after which the job restarts or is rescaled.
+package relationaltest
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Job is a running plan.
+type Job struct {
+	// Accesses counts the values and fields of state that were read or written.
+	Accesses int
+
+	plan    *planv1.Plan
+	options relational.Options
+	random  *rand.Rand
+	// `heads` has the first operator of each operator's chain, and `subtasks` has the subtasks of each such head.
+	heads       []int
+	subtasks    [][]*subtask
+	bufferBytes int
+	states      map[string]state
+	tables      map[[2]int]table
+	records     map[int][]Record
+	ended       map[int]bool
+	checkpoint  uint64
+}
+
+// New starts a job without state.
+func New(p *planv1.Plan, seed uint64) (*Job, error) { return NewWith(p, seed, relational.Options{}) }
+
+// NewWith is like New, with options.
+func NewWith(p *planv1.Plan, seed uint64, options relational.Options) (*Job, error) {
+	j := &Job{
+		plan: p, options: options, random: rand.New(rand.NewPCG(seed, 0)),
+		states: map[string]state{}, tables: map[[2]int]table{}, records: map[int][]Record{}, ended: map[int]bool{},
+	}
+	if err := j.restart(); err != nil {
+		return nil, err
+	}
+	for i, o := range p.GetOperators() {
+		if o.GetSource() == nil || o.GetSource().GetConnector() != nil {
+			continue
+		}
+		if err := errors.Join(j.Feed(i, nil, nil), j.End(i)); err != nil {
+			return nil, err
+		}
+	}
+	return j, nil
+}
+
+// restart replaces all subtasks, and keeps only the state.
+func (j *Job) restart() (err error) {
+	operators := j.plan.GetOperators()
+	parallelism := 1 + j.random.IntN(3)
+	j.bufferBytes = []int{0, 8 << 10, 16 << 20}[j.random.IntN(3)]
+	j.heads = make([]int, len(operators))
+	j.subtasks = make([][]*subtask, len(operators))
+	for i, o := range operators {
+		count := parallelism
+		if relational.Single(o) || o.GetSource() != nil {
+			count = 1
+		}
+		j.heads[i] = j.headOf(i, count)
+		for index := 0; index < count && j.heads[i] == i; index++ {
+			j.subtasks[i] = append(j.subtasks[i], &subtask{job: j, head: i, index: index})
+		}
+	}
+	for _, s := range slices.Concat(j.subtasks...) {
+		if s.chain, err = relational.NewChain(j.plan, s.head, s, j.options); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// headOf chains an operator as the nodes do.
+func (j *Job) headOf(operator, parallelism int) int {
+	inputs := j.plan.GetOperators()[operator].GetInputs()
+	if len(inputs) == 0 || parallelism > 1 {
+		return operator
+	}
+	head := j.heads[inputs[0].GetOperator()]
+	if len(j.subtasks[head]) > 1 || slices.ContainsFunc(inputs, func(in *planv1.Input) bool { return j.heads[in.GetOperator()] != head }) {
+		return operator
+	}
+	return head
+}
+
+// Feed gives a record to the source with the given index.
+func (j *Job) Feed(operator int, key, record []byte) error {
+	s := j.subtasks[operator][0]
+	s.last = bytes.Clone(record)
+	if err := s.chain.Read(key, record); err != nil || j.random.IntN(4) > 0 {
+		return err
+	}
+	return s.chain.Flush()
+}
+
+// End ends the input of a source.
+func (j *Job) End(operator int) error {
+	j.ended[operator] = true
+	return nil
+}
+
+// Checkpoint processes all records, and returns why a gate was held, if one was.
+func (j *Job) Checkpoint() (held string, _ error) {
+	j.checkpoint++
+	for _, s := range slices.Concat(j.subtasks...) {
+		if err := s.step(); err != nil {
+			return "", err
+		}
+		for _, totals := range s.chain.Totals() {
+			held = cmp.Or(held, totals.Held)
+		}
+	}
+	if j.random.IntN(3) > 0 {
+		return held, nil
+	}
+	before := slices.Concat(j.subtasks...)
+	err := j.restart()
+	for _, s := range before {
+		// A database's source repeats its status after a restart.
+		follows := j.plan.GetOperators()[s.head].GetSource().GetEncoding() == planv1.Encoding_ENCODING_TUPLES
+		if err == nil && follows && len(s.last) > 0 && tuple.Op(s.last[0]) >= tuple.Open {
+			err = j.Feed(s.head, nil, s.last)
+		}
+	}
+	return held, err
+}
+
+// hasEnded reports whether all input of an operator has ended.
+func (j *Job) hasEnded(operator int) bool {
+	inputs := j.plan.GetOperators()[operator].GetInputs()
+	if len(inputs) == 0 {
+		return j.ended[operator]
+	}
+	return !slices.ContainsFunc(inputs, func(in *planv1.Input) bool { return !j.hasEnded(int(in.GetOperator())) })
+}

@@ -1,0 +1,202 @@
+package relational
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// result is one table, topic or directory that a gate writes.
+type result struct {
+	*planv1.Result
+	gate    *gate
+	chain   *Chain
+	index   int
+	pending *pending
+	// `copies` counts the released copies of each row if `numbered` is set, and otherwise the rows of each key that may have several.
+	copies *bag
+	// `duplicates` counts the rows whose key another row has too. They cannot be skipped.
+	duplicates number
+	// `numbered` is set if the sink's key tells the copies of a row apart. `keyed` is set if the sink has any other key.
+	numbered, keyed bool
+	// `empty` is set during a release into a table that has no rows.
+	empty bool
+	// `last` is the change of the key that is being released.
+	last    sortedEntry
+	scratch []byte
+}
+
+func newResult(g *gate, index int) (r *result, err error) {
+	r = &result{Result: g.spec.GetGate().GetResults()[index], gate: g, chain: g.chain, index: index}
+	r.numbered = r.GetSurrogate() && !r.GetUnique()
+	r.keyed = !r.numbered && (r.GetSurrogate() || len(r.GetKey()) > 0)
+	if r.copies, err = g.bag(copiesState); err != nil {
+		return nil, err
+	}
+	if r.duplicates, err = g.number("duplicates-" + strconv.Itoa(index)); err != nil {
+		return nil, err
+	}
+	r.pending, err = newPending(g.node, binary.AppendVarint(nil, int64(index)))
+	return r, err
+}
+
+func (r *result) add(deltas []delta) error {
+	entries := make([]entry, 0, len(deltas))
+	for _, d := range deltas {
+		e, cause := r.entryOf(d)
+		if cause == nil {
+			entries = append(entries, e)
+		} else if err := r.gate.fail(cause, d.weight, false); err != nil {
+			return err
+		}
+	}
+	if r.keyed && !r.GetUnique() {
+		if err := r.countKeys(entries); err != nil {
+			return err
+		}
+	}
+	return r.pending.add(entries)
+}
+
+// entryOf returns an entry whose field begins with the row's key, or with its place in the order.
+func (r *result) entryOf(d delta) (entry, error) {
+	row := d.row[:len(r.GetColumns())]
+	switch {
+	case r.numbered:
+		return r.chain.hashed(row, d.weight), nil
+	case !r.keyed:
+		return r.chain.sorted(r.GetOrder(), d.row, d.weight)
+	}
+	encoded := r.chain.encode(row)
+	r.scratch = appendHash(columnsKey(r.scratch, r.GetColumns(), r.GetKey(), row), encoded)
+	return entry{field: r.chain.bytes.clone(r.scratch), row: encoded, count: d.weight}, nil
+}
+
+// countKeys counts the rows of each key.
+func (r *result) countKeys(entries []entry) error {
+	expected := make([]Ref, len(entries))
+	for i, e := range entries {
+		expected[i] = Ref{r.pending.key, e.field[:len(e.field)-hashBytes]}
+	}
+	r.copies.Expect(expected)
+	var duplicates int64
+	for i, e := range entries {
+		count, err := r.copies.add(r.pending.key, entry{field: expected[i].Field, count: e.count})
+		if err != nil {
+			return err
+		}
+		duplicates += max(count, 1) - max(count-e.count, 1)
+	}
+	if duplicates == 0 {
+		return nil
+	}
+	return r.duplicates.add(duplicates)
+}
+
+// release writes the pending changes. The first release replaces the rows of a table that the job owns (rule Q9).
+func (r *result) release(first bool) error {
+	r.empty = first && r.GetOwned()
+	if r.empty {
+		if err := r.gate.output.clear(r.index); err != nil {
+			return err
+		}
+	}
+	if err := r.pending.drain(r.GetOrder(), r.releaseAll); err != nil {
+		return err
+	}
+	return r.endKey()
+}
+
+func (r *result) releaseAll(entries []sortedEntry) error {
+	release := r.releaseRow
+	switch {
+	case r.keyed:
+		release = r.releaseKeyed
+	case r.numbered:
+		release = r.releaseNumbered
+		expected := make([]Ref, len(entries))
+		for i, e := range entries {
+			expected[i] = Ref{r.pending.key, e.field}
+		}
+		r.copies.Expect(expected)
+	}
+	for _, e := range entries {
+		if err := release(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *result) releaseRow(e sortedEntry) error {
+	row, err := r.chain.decode(e.row)
+	if err != nil {
+		return err
+	}
+	return r.gate.output.writeCopies(r.index, row, e.count)
+}
+
+// releaseKeyed takes the old or the new row of a key. They are adjacent, in either order.
+func (r *result) releaseKeyed(e sortedEntry) error {
+	if !bytes.Equal(e.sortKey, r.last.sortKey) {
+		if err := r.endKey(); err != nil {
+			return err
+		}
+	}
+	if e.count != 1 && e.count != -1 || e.count == r.last.count {
+		return fmt.Errorf("%s has several rows for a key that was unique when the query was planned, so %w", r.GetName(), ErrInconsistent)
+	}
+	if r.last.count <= 0 {
+		r.last = e
+	}
+	return nil
+}
+
+func (r *result) endKey() error {
+	e := r.last
+	if e.count == 0 {
+		return nil
+	}
+	r.last = sortedEntry{}
+	row, err := r.chain.decode(e.row)
+	if err != nil {
+		return err
+	}
+	var surrogate []byte
+	if r.GetSurrogate() {
+		surrogate = appendHash(r.scratch[:0], e.sortKey)
+	}
+	op := tuple.Upsert
+	switch {
+	case e.count < 0:
+		op = tuple.Delete
+	case r.empty:
+		op = tuple.Insert
+	}
+	return r.gate.output.write(r.index, op, row, surrogate)
+}
+
+// releaseNumbered adds or removes the last copies of a row.
+func (r *result) releaseNumbered(e sortedEntry) error {
+	row, err := r.chain.decode(e.row)
+	if err != nil {
+		return err
+	}
+	after := e.count
+	if r.empty {
+		r.copies.replace(r.pending.key, entry{field: e.field}, entry{count: after})
+	} else if after, err = r.copies.add(r.pending.key, entry{field: e.field, count: e.count}); err != nil {
+		return err
+	}
+	op, copies, err := r.gate.output.copiesOf(e.count)
+	first := min(after, after-e.count)
+	for i := first; i < first+copies && err == nil; i++ {
+		r.scratch = binary.AppendUvarint(append(r.scratch[:0], e.field...), uint64(i))
+		err = r.gate.output.write(r.index, op, row, r.scratch)
+	}
+	return err
+}

@@ -1,0 +1,89 @@
+package relational
+
+import (
+	"encoding/binary"
+	"strconv"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// The names of states. Checkpoints contain them.
+const (
+	rowsState    = "rows"
+	leftState    = "left"
+	rightState   = "right"
+	groupsState  = "groups"
+	pendingState = "pending"
+	copiesState  = "copies"
+	errorsState  = "errors"
+	numbersState = "numbers"
+	piecesSuffix = "-pieces"
+)
+
+// callState names the state with the arguments of an aggregate's call.
+func callState(call int) string { return "call-" + strconv.Itoa(call) }
+
+// States returns the names of an operator's [Values] and [Maps].
+func States(o *planv1.Operator) (values, sorted []string) {
+	var bags []string
+	switch kind := o.GetKind().(type) {
+	case *planv1.Operator_Table, *planv1.Operator_Top:
+		bags = []string{rowsState}
+	case *planv1.Operator_Join:
+		bags = []string{leftState, rightState}
+	case *planv1.Operator_Aggregate:
+		values = []string{groupsState}
+		for i, c := range kind.Aggregate.GetCalls() {
+			if keepsArguments(o, c) {
+				bags = append(bags, callState(i))
+			}
+		}
+	case *planv1.Operator_Lookup:
+		values = []string{numbersState}
+		bags = []string{pendingState, rightState, errorsState}
+	case *planv1.Operator_Gate:
+		if !kind.Gate.GetDirect() {
+			values = []string{numbersState}
+			bags = []string{pendingState, copiesState, errorsState}
+		}
+	}
+	for _, name := range bags {
+		sorted = append(sorted, name, name+piecesSuffix)
+	}
+	return values, sorted
+}
+
+// Single reports whether an operator must have exactly one subtask.
+func Single(o *planv1.Operator) bool {
+	if s := o.GetSource(); s != nil && (s.GetConnector() == nil || s.GetEncoding() == planv1.Encoding_ENCODING_TUPLES) {
+		return true
+	}
+	return o.GetSingle() || o.GetLookup() != nil || o.GetGate() != nil && !o.GetGate().GetDirect()
+}
+
+// number is an integer in the state of an operator with one subtask.
+type number struct {
+	state Values
+	key   []byte
+}
+
+func (n *node) number(name string) (number, error) {
+	state, err := n.chain.host.Values(n.index, numbersState)
+	return number{state, []byte(name)}, err
+}
+
+func (n number) get() (int64, error) {
+	data, err := n.state.Get(n.key)
+	v, _ := binary.Varint(data) // 0 if there is none
+	return v, err
+}
+
+func (n number) add(delta int64) error {
+	v, err := n.get()
+	if err != nil {
+		return err
+	}
+	return n.set(v + delta)
+}
+
+func (n number) set(v int64) error { return n.state.Put(n.key, binary.AppendVarint(nil, v)) }
