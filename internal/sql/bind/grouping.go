@@ -1,0 +1,178 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sqlc-dev/oliphant/ast"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// aggregate is a call with its argument, which is nil for count(*).
+type aggregate struct {
+	call     *planv1.AggregateCall
+	argument *planv1.Expr
+}
+
+func (s scope) aggregate(name string, call *ast.FuncCall) (*planv1.Expr, error) {
+	if s.selection == nil {
+		return nil, refusal.At(call.Location, groupingError, "aggregate functions are not allowed in %s", s.clause)
+	}
+	a, err := s.bindAggregate(name, call)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(s.selection.aggregates, func(other aggregate) bool {
+		return logical.Equal(a.argument, other.argument) && proto.Equal(a.call, other.call)
+	})
+	if i < 0 {
+		i = len(s.selection.aggregates)
+		s.selection.aggregates = append(s.selection.aggregates, a)
+	}
+	return inheritCollate(expr.Column(s.from.node.Width()+1+i, a.call.Type), a.argument), checkWidth(i+1, call.Location)
+}
+
+func (s scope) bindAggregate(name string, call *ast.FuncCall) (a aggregate, err error) {
+	filter, err := s.plain("FILTER").condition(call.AggFilter)
+	if err != nil {
+		return a, err
+	}
+	if len(call.Args) > 0 {
+		if a.argument, err = s.plain("the argument of an aggregate").bind(call.Args[0]); err != nil {
+			return a, err
+		}
+	} else if filter != nil && name == "count" {
+		a.argument = logical.True()
+	}
+	if a.call, a.argument, err = s.scalar.Aggregate(name, a.argument, call.AggDistinct, call.Location); err != nil {
+		return a, err
+	}
+	if len(call.Args) != 1 && !call.AggStar {
+		return a, refusal.At(call.Location, undefinedFunction, "the aggregate %s takes one argument, got %d", name, len(call.Args))
+	}
+	if filter != nil {
+		a.argument = logical.When(filter[0], typed(a.argument))
+	}
+	return a, only(call, call.Location, "funcname", "args", "agg_filter", "agg_star", "agg_distinct", "funcformat")
+}
+
+func (s *selection) groupBy(list []*ast.Node) error {
+	for _, n := range list {
+		var err error
+		switch set := n.GetGroupingSet(); {
+		case set != nil:
+			err = forbid(set.Kind != ast.GroupingSetKind_GROUPING_SET_EMPTY, set.Location, "GROUPING SETS, ROLLUP or CUBE",
+				"Write one query for each grouping, and combine them with UNION ALL.")
+		case n.GetRowExpr().GetRowFormat() == ast.CoercionForm_COERCE_IMPLICIT_CAST:
+			err = s.groupBy(n.GetRowExpr().Args)
+		default:
+			err = s.addGroup(n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *selection) addGroup(n *ast.Node) (err error) {
+	target := -1
+	if !slices.Contains(fieldNames(s.from.fields), bareName(n)) { // unlike in ORDER BY, a column of FROM hides an alias
+		if target, err = s.namedTarget(n, "GROUP BY"); err != nil {
+			return err
+		}
+	}
+	var e *planv1.Expr
+	if target >= 0 {
+		e = typed(s.targets[target])
+		s.targets[target] = e
+	} else if e, err = s.plain("GROUP BY").bindTyped(n); err != nil {
+		return err
+	}
+	offset := scalar.Offset(n)
+	if slices.ContainsFunc(logical.Used(e), func(i int) bool { return i >= s.from.node.Width() }) {
+		return refusal.At(offset, groupingError, "aggregate and window functions are not allowed in GROUP BY")
+	}
+	logical.Intern(&s.groups, e)
+	return cmp.Or(s.scalar.CheckEquality(e.Type, offset), checkWidth(len(s.groups), offset))
+}
+
+// grouped returns the aggregation with its HAVING, and makes the other expressions refer to its columns, followed by the window function.
+func (s *selection) grouped() (*logical.Node, error) {
+	lists := [][]*planv1.Expr{s.targets, s.having}
+	if s.window != nil {
+		lists = append(lists, s.window.keys)
+	}
+	declared := len(s.groups)
+	for _, e := range slices.Concat(lists...) {
+		if err := s.addDependent(e); err != nil {
+			return nil, err
+		}
+	}
+	for _, list := range lists {
+		for i, e := range list {
+			list[i] = logical.Rewrite(e, s.groupedColumn)
+		}
+	}
+	n := logical.Node{Op: logical.Aggregate, Keys: len(s.groups), Dependent: len(s.groups) - declared}
+	inputs := slices.Clone(s.groups)
+	for _, a := range s.aggregates {
+		if a.argument != nil {
+			a.call.Column = new(uint32(logical.Intern(&inputs, a.argument)))
+		}
+		n.Calls = append(n.Calls, a.call)
+	}
+	return n.With(s.from.node.Select(inputs)).Where(s.having...), nil
+}
+
+// groupedColumn returns the column of the aggregation that has the value of e, or nil.
+func (s *selection) groupedColumn(e *planv1.Expr) *planv1.Expr {
+	width := s.from.node.Width()
+	column, isColumn := logical.ColumnOf(e)
+	switch {
+	case column == width:
+		return expr.Column(len(s.groups)+len(s.aggregates), e.Type)
+	case column > width:
+		return expr.Column(len(s.groups)+column-width-1, e.Type)
+	case !isColumn && e.GetCall() == nil:
+		return nil
+	}
+	i := logical.Index(s.groups, e)
+	if i < 0 && isColumn {
+		i = logical.Index(s.groups, s.from.node.Column(column))
+	}
+	if i < 0 {
+		return nil
+	}
+	return expr.Column(i, e.Type)
+}
+
+// addDependent adds the ungrouped columns of e to the groups, if a grouped primary key determines them. It refuses any others.
+func (s *selection) addDependent(e *planv1.Expr) error {
+	if s.groupedColumn(e) != nil {
+		return nil
+	}
+	if i, ok := logical.ColumnOf(e); ok {
+		if !slices.ContainsFunc(s.from.keyed, func(t keyedTable) bool { return t.start <= i && i < t.start+t.width && s.groupsByKey(t) }) {
+			return refusal.At(s.mentions[i].offset, groupingError,
+				"column %q must appear in the GROUP BY clause or be used in an aggregate function", s.mentions[i].name)
+		}
+		s.groups = append(s.groups, s.from.node.Column(i))
+	}
+	for _, argument := range logical.Arguments(e) {
+		if err := s.addDependent(argument); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *selection) groupsByKey(t keyedTable) bool {
+	return !slices.ContainsFunc(t.key, func(i uint32) bool { return logical.Index(s.groups, s.from.node.Column(t.start+int(i))) < 0 })
+}

@@ -1,0 +1,127 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sqlc-dev/oliphant/ast"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+func (b *binder) insert(s *ast.InsertStmt) error {
+	offset := s.Relation.Location
+	if err := cmp.Or(
+		only(s, offset, "relation", "cols", "select_stmt", "with_clause", "override"),
+		forbid(s.Override > ast.OverridingKind_OVERRIDING_NOT_SET, offset, "OVERRIDING", ""),
+		forbid(s.SelectStmt == nil, offset, "DEFAULT VALUES", "Write INSERT INTO table SELECT ..."),
+		checkName(s.Relation),
+	); err != nil {
+		return err
+	}
+	t, err := b.insertTarget(s.Relation)
+	if err != nil {
+		return err
+	}
+	columns, err := insertColumns(t, s.Cols)
+	if err != nil {
+		return err
+	}
+	q, err := b.insertQuery(s, columns)
+	if err != nil {
+		return err
+	}
+	if len(q.names) > len(columns) || len(q.names) < len(s.Cols) {
+		return refusal.At(offset, syntaxError, "INSERT has %d target columns, but %d expressions", len(columns), len(q.names))
+	}
+	columns = columns[:len(q.names)]
+	assigned := q.node.Columns()
+	for i, c := range columns {
+		if assigned[i], err = b.assign(q.outputs[i], c, offset); err != nil {
+			return err
+		}
+	}
+	to, err := b.sinkOf(t, columns, offset)
+	if err != nil {
+		return err
+	}
+	b.script.Name = cmp.Or(b.script.Name, jobName(s.Relation.Relname))
+	o := &logical.Output{Table: to, Offset: offset}
+	if len(to.Key) == 0 {
+		if q.unsortable != nil {
+			return q.unsortable
+		}
+		for _, key := range q.order { // rows are ordered by their values before the assignment
+			key = proto.CloneOf(key)
+			key.Column = uint32(logical.Intern(&assigned, q.node.Column(int(key.Column))))
+			o.Order = append(o.Order, key)
+		}
+	}
+	o.Query = q.node.Select(assigned)
+	return b.addOutput(o)
+}
+
+func (b *binder) insertQuery(s *ast.InsertStmt, columns []*planv1.Column) (*query, error) {
+	env, err := b.with(environment{}, s.WithClause)
+	if err != nil {
+		return nil, err
+	}
+	// The rows of a plain VALUES take the types of the target, and need no common type.
+	if v := s.SelectStmt.GetSelectStmt(); len(v.ValuesLists) > 0 && only(v, -1, "values_lists", "op", "limit_option") == nil {
+		return b.values(env, v.ValuesLists, columns)
+	}
+	return b.subquery(env, s.SelectStmt)
+}
+
+func (b *binder) assign(e *planv1.Expr, to *planv1.Column, offset int32) (*planv1.Expr, error) {
+	e, err := b.scalar.Coerce(e, to.Type, scalar.Assignment, offset)
+	return e, within(err, offset, fmt.Sprintf("column %q", to.Name))
+}
+
+func (b *binder) insertTarget(v *ast.RangeVar) (*foreignTable, error) {
+	if b.views[b.qualify(v.Schemaname, v.Relname)] == nil {
+		t, err := b.findTable(environment{}, v)
+		if err != nil || t.Definition == "" && t.Job == "" {
+			return t, err
+		}
+	}
+	return nil, refusal.At(v.Location, wrongObject, "cannot insert into the view %q", v.Relname).WithHint("Insert into a table.")
+}
+
+func insertColumns(t *foreignTable, list []*ast.Node) ([]*planv1.Column, error) {
+	if len(list) == 0 {
+		return t.Columns, nil
+	}
+	var names []string
+	for _, n := range list {
+		target := n.GetResTarget()
+		if err := only(target, target.Location, "name"); err != nil {
+			return nil, err
+		}
+		names = append(names, target.Name)
+	}
+	positions, err := findColumns(t.Columns, names, list[0].GetResTarget().Location)
+	return logical.Map(positions, func(i uint32) *planv1.Column { return t.Columns[i] }), err
+}
+
+// findColumns returns the position of each name.
+func findColumns(columns []*planv1.Column, names []string, offset int32) (positions []uint32, _ error) {
+	known := namesOf(columns)
+	for _, name := range names {
+		i := slices.Index(known, name)
+		if i < 0 {
+			return nil, unknown(offset, undefinedColumn, "column", name, known)
+		}
+		positions = append(positions, uint32(i))
+	}
+	return positions, checkDistinct(names, offset)
+}
+
+func namesOf(columns []*planv1.Column) []string {
+	return logical.Map(columns, (*planv1.Column).GetName)
+}

@@ -1,0 +1,181 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+func (b *binder) bareSelect(n *ast.Node) error {
+	q, err := b.subquery(environment{}, n)
+	if err != nil {
+		return err
+	}
+	if q.unsortable != nil {
+		return q.unsortable
+	}
+	to := &logical.Table{Endpoint: &logical.Endpoint{Connector: logical.Program, Encoding: planv1.Encoding_ENCODING_TUPLES}}
+	to.Columns = q.columns()
+	return b.addOutput(&logical.Output{Query: q.node, Table: to, Order: q.order, Offset: b.offset})
+}
+
+func (b *binder) addOutput(o *logical.Output) error {
+	b.script.Outputs = append(b.script.Outputs, o)
+	return b.spendOnTree(o.Query, 0)
+}
+
+func (b *binder) createView(s *ast.ViewStmt) error {
+	if err := cmp.Or(
+		only(s, b.offset, "view", "aliases", "query", "replace", "with_check_option"),
+		forbid(s.WithCheckOption > ast.ViewCheckOption_NO_CHECK_OPTION, b.offset, "WITH CHECK OPTION", ""),
+	); err != nil {
+		return err
+	}
+	_, err := b.declareView(s.View, s.Aliases, s.Query)
+	return err
+}
+
+func (b *binder) declareView(v *ast.RangeVar, aliases []*ast.Node, definition *ast.Node) (*query, error) {
+	name, err := b.newName(v)
+	if err != nil {
+		return nil, err
+	}
+	q, err := b.subquery(environment{}, definition)
+	if err != nil {
+		return nil, err
+	}
+	if q, err = q.named(words(aliases), v.Location); err != nil {
+		return nil, err
+	}
+	b.views[name] = q
+	return q, checkDistinct(q.names, v.Location)
+}
+
+func checkDistinct(columns []string, offset int32) error {
+	if err := checkWidth(len(columns), offset); err != nil {
+		return err
+	}
+	for i, name := range columns {
+		if slices.Contains(columns[:i], name) {
+			return refusal.At(offset, duplicateColumn, "column %q specified more than once", name)
+		}
+	}
+	return nil
+}
+
+func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
+	v := s.Into.Rel
+	if err := cmp.Or(
+		forbid(s.Objtype != ast.ObjectType_OBJECT_MATVIEW, b.offset, "CREATE TABLE AS", "Use CREATE MATERIALIZED VIEW."),
+		forbid(v.Relpersistence != "p", b.offset, "UNLOGGED", ""),
+		only(s, b.offset, "query", "into", "objtype"),
+		only(s.Into, v.Location, "rel", "col_names", "on_commit"), // the grammar has ON COMMIT only for tables
+		b.needHome(),
+	); err != nil {
+		return err
+	}
+	name := b.qualify(v.Schemaname, v.Relname)
+	b.script.Name = cmp.Or(b.script.Name, jobName(name.name))
+	if err := b.checkOwner(name, v.Location); err != nil {
+		return err
+	}
+	q, err := b.declareView(v, s.Into.ColNames, s.Query)
+	if err != nil {
+		return err
+	}
+	if err := checkReserved(q.names, v.Location); err != nil {
+		return err
+	}
+	t := &foreignTable{server: b.home, Table: catalog.Table{Schema: name.schema, Name: name.name, Columns: q.columns()}}
+	to, err := b.sinkOf(t, t.Columns, v.Location)
+	if err != nil {
+		return err
+	}
+	q.node.Uses++
+	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location})
+}
+
+func checkReserved(columns []string, offset int32) error {
+	for _, name := range columns {
+		if strings.HasPrefix(name, "_holdfast") || slices.Contains(systemColumns, name) {
+			return refusal.At(offset, duplicateColumn, "the column name %q is reserved", name).WithHint("Leave the column out, or rename it with AS.")
+		}
+	}
+	return nil
+}
+
+var systemColumns = []string{"ctid", "xmin", "xmax", "cmin", "cmax", "tableoid"}
+
+func (b *binder) needHome() error {
+	if b.home == nil {
+		return refusal.At(b.offset, notReady, "a materialized view needs a database").WithHint("Pass --database URL.")
+	}
+	return nil
+}
+
+// checkOwner refuses the name of a view if a table has that name, unless this job has created the table.
+func (b *binder) checkOwner(name tableName, offset int32) error {
+	if name.schema == "" {
+		return refusal.At(offset, notReady, "no schema has been selected to create in").WithHint("Write schema.view.")
+	}
+	t, err := b.home.database.Table(b.ctx, name.schema, name.name)
+	switch {
+	case err != nil || t == nil:
+		return err
+	case t.Job == "":
+		return refusal.At(offset, duplicateTable, "relation %q already exists, and Holdfast did not create it", name.name).
+			WithHint("Choose another name, or write to the table with INSERT.")
+	case t.Job != cmp.Or(b.request.Job, b.script.Name):
+		return refusal.At(offset, duplicateTable, "the materialized view %q belongs to the job %q", name.name, t.Job).
+			WithHint("Pass that job's name as --name, or drop the view first.")
+	}
+	return nil
+}
+
+func (b *binder) drop(s *ast.DropStmt) error {
+	kind := inCapitals(strings.TrimPrefix(s.RemoveType.String(), "OBJECT_"))
+	if err := cmp.Or(
+		forbid(s.RemoveType != ast.ObjectType_OBJECT_MATVIEW, b.offset, "DROP "+kind, runInDatabase),
+		forbid(s.Behavior == ast.DropBehavior_DROP_CASCADE, b.offset, "CASCADE", "Drop the dependent objects first."),
+		only(s, b.offset, "objects", "remove_type", "behavior", "missing_ok"),
+		b.needHome(),
+	); err != nil {
+		return err
+	}
+	b.drops = true
+	for _, object := range s.Objects {
+		if err := b.dropView(words(object.GetList().GetItems()), s.MissingOk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *binder) dropView(parts []string, mayBeMissing bool) error {
+	if len(parts) > 2 {
+		return refusal.Unsupported(b.offset, "a name with a database", "Write schema.view.")
+	}
+	name := tableName{strings.Join(parts[:len(parts)-1], ""), parts[len(parts)-1]}
+	t, err := b.home.database.Table(b.ctx, name.schema, name.name)
+	switch {
+	case err != nil:
+		return err
+	case t == nil && mayBeMissing:
+		b.script.Warnings = append(b.script.Warnings, fmt.Sprintf("materialized view %q does not exist, skipping", name.name))
+	case t == nil:
+		return b.unknownTable(b.home, name, b.offset)
+	case t.Job == "":
+		return refusal.At(b.offset, wrongObject, "%q is not a materialized view that Holdfast has created", name.name)
+	case !slices.Contains(b.script.Drop, Drop{t.Schema, t.Name, t.Job}):
+		b.script.Drop = append(b.script.Drop, Drop{t.Schema, t.Name, t.Job})
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// sourceOf returns a table as a source.
+func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err error) {
+	if t.source != nil {
+		return t.source, nil
+	}
+	from := &logical.Table{Table: t.Table, Changes: len(t.Key) > 0}
+	from.Unreadable = map[string]string{}
+	maps.Copy(from.Unreadable, t.Unreadable)
+	if from.Topics, err = b.topicsOf(t, offset); err != nil {
+		return nil, err
+	}
+	switch t.server.wrapper {
+	case logical.Postgres:
+		from.Changes = true
+		from.InsertsOnly = t.LacksIdentity && t.option("emit") == "inserts"
+		from.Endpoint, err = postgresSource(t, offset)
+	case logical.Kafka:
+		from.Endpoint, err = kafkaSource(t, offset)
+	default:
+		from.Endpoint, err = b.fileSource(t, offset)
+	}
+	t.source = from
+	t.used = true
+	b.read = append(b.read, placesOf(t, from.Topics, offset)...)
+	return from, cmp.Or(err,
+		forbid(t.option("changelog") == "true", offset, "reading a table with the option changelog", "Declare _holdfast_weight as a column instead."),
+		forbid(t.option("key") != "", offset, "reading a table with the option key", "Declare a PRIMARY KEY instead."))
+}
+
+func postgresSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
+	mode := t.option("scan.startup.mode")
+	switch {
+	case mode == "latest-offset":
+		return nil, refusal.Unsupported(offset, "the scan.startup.mode latest-offset for PostgreSQL", noGaps)
+	case t.Unfollowable != "":
+		return nil, refusal.At(offset, notReady, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
+	case t.LacksIdentity && t.option("emit") != "inserts" && mode != "snapshot":
+		name := quoted(t.Schema) + "." + quoted(t.Name)
+		return nil, refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
+			WithHint("Add a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL in the database. "+
+				"If the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script.", name, name)
+	}
+	if t.server.source == nil {
+		t.server.source = &logical.Endpoint{
+			Connector: logical.Postgres, Encoding: planv1.Encoding_ENCODING_TUPLES, Bounded: mode == "snapshot",
+			Properties: keep(t.server.options, loginOptions, postgresSourceOptions),
+		}
+	}
+	return t.server.source, nil
+}
+
+func kafkaSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
+	e := &logical.Endpoint{Connector: logical.Kafka, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: t.properties()}
+	e.Bounded = t.option("scan.bounded.mode") != ""
+	setDefault(e.Properties, "format", "json")
+	setDefault(e.Properties, "scan.startup.mode", "earliest-offset")
+	if !strings.HasPrefix(t.option("format"), "debezium") {
+		return e, nil
+	}
+	if len(t.Key) == 0 {
+		return nil, refusal.At(offset, badDefinition, "the table %q has Debezium's format, so it needs a PRIMARY KEY", t.Name)
+	}
+	e.Encoding = planv1.Encoding_ENCODING_CHANGES
+	setDefault(e.Properties, "debezium.text-forms", "true")
+	return e, nil
+}
+
+func (b *binder) fileSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
+	e := b.fileEndpoint(t.properties("sink.", "partition-by", "compression", "parquet.compression"))
+	e.Bounded = t.option("source.monitor-interval") == ""
+	return e, checkFiles(t, offset)
+}
+
+func (b *binder) fileEndpoint(properties map[string]string) *logical.Endpoint {
+	setDefault(properties, "time-zone", cmp.Or(b.script.Session.TimeZone, "UTC"))
+	return &logical.Endpoint{Connector: logical.Filesystem, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties}
+}
+
+func checkFiles(t *foreignTable, offset int32) error {
+	if format := t.option("format"); !slices.Contains([]string{"csv", "json", "parquet", "avro"}, format) {
+		return refusal.At(offset, badParameter, "the option format of the table %q must be csv, json, parquet or avro, got %.40q", t.Name, format)
+	}
+	return forbid(len(t.Key) > 0 || t.option("key") != "", offset, "a key for files", "Files only append. Use DISTINCT ON to keep one row of each key.")
+}
+
+// topicsOf returns the names by which the connector knows a table.
+func (b *binder) topicsOf(t *foreignTable, offset int32) ([]string, error) {
+	switch t.server.wrapper {
+	case logical.Postgres:
+		return []string{quoted(t.Schema) + "." + quoted(t.Name)}, nil
+	case logical.Kafka:
+		if t.option("topic") == "" && t.option("topic-pattern") == "" {
+			return nil, refusal.At(offset, badDefinition, "the table %q needs the option topic", t.Name)
+		}
+		return splitList(t.option("topic")), nil
+	}
+	path := t.option("path")
+	switch {
+	case path == "":
+		return nil, refusal.At(offset, badDefinition, "the table %q needs a path", t.Name)
+	case strings.Contains(path, "://"):
+		return []string{path}, nil
+	case !filepath.IsAbs(path) && b.request.Directory == "":
+		return nil, refusal.At(offset, badParameter, "expected an absolute path or a URL, got %.200q", path)
+	case !filepath.IsAbs(path):
+		path = filepath.Join(b.request.Directory, path)
+	}
+	return []string{"file://" + filepath.ToSlash(filepath.Clean(path))}, nil
+}
+
+func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// readFiles binds read_csv(path, option => value, ...), and the same for other formats.
+func (b *binder) readFiles(name string, call *ast.FuncCall) (*relation, error) {
+	options := map[string]string{"format": strings.TrimPrefix(name, "read_")}
+	for i, argument := range call.Args {
+		option := "path"
+		if named := argument.GetNamedArgExpr(); named != nil {
+			option = named.Name
+			argument = named.Arg
+		} else if i > 0 {
+			return nil, refusal.At(scalar.Offset(argument), syntaxError, `%s takes one path, and then options as "name" => 'value'`, name)
+		}
+		text, err := literal(argument)
+		if err := cmp.Or(err, addOption(options, option, text, scalar.Offset(argument))); err != nil {
+			return nil, err
+		}
+	}
+	key := fmt.Sprintf("%q", options)
+	if b.files[key] == nil {
+		t := &foreignTable{Table: catalog.Table{Name: name}, server: &server{wrapper: logical.Filesystem}, options: options}
+		if err := b.inferColumns(t, call.Location); err != nil {
+			return nil, err
+		}
+		b.files[key] = t
+	}
+	return b.scan(b.files[key], tableName{name: name}, call.Location)
+}
+
+func (b *binder) inferColumns(t *foreignTable, offset int32) error {
+	from, err := b.sourceOf(t, offset)
+	if err != nil {
+		return err
+	}
+	files := &planv1.Connector{Name: logical.Filesystem, Topics: from.Topics, Properties: from.Endpoint.Properties}
+	if t.Columns, err = b.request.Catalog.FileColumns(b.ctx, files); err != nil {
+		return fmt.Errorf("%s(%.200q): %w", t.Name, t.option("path"), err)
+	}
+	from.Columns = t.Columns
+	from.Name = filepath.Base(t.option("path"))
+	return nil
+}

@@ -1,0 +1,49 @@
+package logical
+
+import (
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// These are the connectors that a script can use.
+const (
+	Postgres   = "postgres"
+	Kafka      = "kafka"
+	Filesystem = "filesystem"
+	// Program is the sink of a bare SELECT.
+	Program = "program"
+)
+
+// Endpoint is a source or a sink. Tables with the same Endpoint share an operator.
+type Endpoint struct {
+	Connector  string
+	Properties map[string]string
+	Encoding   planv1.Encoding
+	// Bounded is set for a source that ends.
+	Bounded bool
+}
+
+// Table is a table, a topic or a set of files, which a job reads or writes.
+type Table struct {
+	catalog.Table
+	Endpoint *Endpoint
+	// Topics has the names by which the connector knows the table.
+	Topics []string
+	// Changes is set for a source whose rows can be updated or deleted.
+	Changes bool
+	// InsertsOnly is set for a table that lacks an identity, and is declared to have only inserts.
+	InsertsOnly bool
+	// Computed has the expressions of generated columns by position. They refer to the table's other columns.
+	Computed map[int]*planv1.Expr
+}
+
+// Output is a query with the table that receives its rows.
+type Output struct {
+	// Query emits the columns of Table, and then any that only Order needs.
+	Query *Node
+	Table *Table
+	Order []*planv1.SortKey
+	// Owned is set for a materialized view.
+	Owned  bool
+	Offset int32
+}

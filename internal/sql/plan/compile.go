@@ -1,0 +1,127 @@
+// Package plan turns a script into the stored plan of a job, and explains such plans.
+//
+// It rewrites each bound query in three passes: lift.go moves expressions that may fail up, filters.go and joins.go move conditions
+// down, and prune.go removes unused columns. Then operators.go emits the operators, and shares equal ones. There are no statistics, so
+// the same script and catalog always give the same plan.
+package plan
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Request is a script with its surroundings.
+type Request = bind.Request
+
+// Drop names the table of a materialized view, and the job that maintains it.
+type Drop = bind.Drop
+
+// Script is a planned script.
+type Script struct {
+	// Plan is nil for DROP.
+	Plan *planv1.Plan
+	// Name is the name of the first materialized view or target of INSERT, as a valid name of a job. It is empty for a bare SELECT.
+	Name string
+	// Settings has the values of SET, except for the time zone. They are not validated.
+	Settings map[string]string
+	// Explain is set if any statement has EXPLAIN, and Bounded if all sources end.
+	Explain, Bounded bool
+	Drop             []Drop
+	Warnings         []string
+}
+
+// Outline only parses a script. It returns the job name for the first view that the script creates or drops, or for its first target of
+// INSERT, or else "". It also reports whether the script has a bare SELECT or an EXPLAIN.
+func Outline(text string) (name string, selects bool, err error) { return bind.Outline(text) }
+
+// Compile plans a script, and changes nothing. An error is a *refusal.Error, unless it comes from the catalog or the context.
+func Compile(ctx context.Context, r Request) (*Script, error) {
+	bound, err := bind.Bind(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	s := &Script{Name: bound.Name, Settings: bound.Settings, Explain: bound.Explain, Drop: bound.Drop, Warnings: bound.Warnings}
+	if len(bound.Outputs) == 0 {
+		return s, nil
+	}
+	rewrite := rewriter{budget: maxCopied}
+	for _, o := range bound.Outputs {
+		o.Query = narrow(rewrite.push(rewrite.lift(o.Query), nil), logical.Range(o.Query.Width()))
+	}
+	if s.Plan, err = build(bound.Outputs); err != nil {
+		return nil, err
+	}
+	s.Plan.Session = bound.Session
+	if err := checkExpressions(s.Plan); err != nil {
+		return nil, err
+	}
+	s.Bounded = true
+	for i, op := range describe(s.Plan) {
+		s.Plan.Operators[i].Description = shorten(strings.TrimSpace(op.Description+" "+op.summary), maxDescription)
+		s.Bounded = s.Bounded && op.ends
+		for _, warning := range op.warnings {
+			s.Warnings = append(s.Warnings, op.Uid+": "+warning)
+		}
+	}
+	return s, nil
+}
+
+// checkExpressions compiles the expressions of a plan. A rewrite may have turned an argument into a constant that its function refuses.
+func checkExpressions(p *planv1.Plan) error {
+	session, err := value.NewSession(p.Session)
+	if err != nil {
+		return err
+	}
+	var all []*planv1.Expr
+	for _, op := range p.Operators {
+		all = append(all, joinExpressions(op)...)
+		for _, in := range op.Inputs {
+			for _, step := range in.Steps {
+				all = append(append(all, step.GetFilter()), step.GetProject().GetValues()...)
+			}
+		}
+	}
+	for _, e := range all {
+		if e.GetCall() == nil {
+			continue
+		}
+		_, err := expr.Compile(session, e)
+		if failure, ok := errors.AsType[*value.Error](err); ok {
+			return refusal.At(-1, failure.Code, "%s", failure.Message)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const (
+	// maxCopied limits the parts of expressions that all rewrites of a script copy.
+	maxCopied = 1_000_000
+	// maxGrown is the size up to which a substitution may repeat expressions.
+	maxGrown = 2000
+)
+
+// rewriter rewrites the queries of a script. It skips rewrites that would make them too large.
+type rewriter struct{ budget int }
+
+// substitute is logical.Substitute. It reports false if the result is too large to use.
+func (r *rewriter) substitute(all, definitions []*planv1.Expr) ([]*planv1.Expr, bool) {
+	if r.budget < 0 {
+		return nil, false
+	}
+	limit := max(maxGrown, logical.Size(maxCopied, all...)+logical.Size(maxCopied, definitions...))
+	result := logical.Substitute(all, definitions)
+	size := logical.Size(limit, result...)
+	r.budget -= size
+	return result, size <= limit
+}

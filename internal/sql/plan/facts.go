@@ -1,0 +1,229 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// maxKeys limits the keys that are tracked for a node.
+const maxKeys = 16
+
+// facts is what the planner has proved about the rows of a node.
+type facts struct {
+	columns []columnFacts
+	// No two rows are equal in all columns of a key, where null equals null. An empty key means at most one row.
+	keys []columnSet
+	// appends is set if no row is ever retracted, and ends if all sources end.
+	appends, ends bool
+}
+
+type columnFacts struct {
+	notNull bool
+	// keyOf is the scan of a table in PostgreSQL to whose key the column belongs, or nil.
+	keyOf *logical.Node
+}
+
+// isUnique reports whether some columns include a key.
+func (f *facts) isUnique(columns columnSet) bool {
+	return slices.ContainsFunc(f.keys, func(key columnSet) bool { return every(key, columns.has) })
+}
+
+func (f *facts) addKey(parts ...[]int) {
+	if key := setOf(parts...); len(f.keys) < maxKeys && !f.isUnique(key) {
+		f.keys = append(f.keys, key)
+	}
+}
+
+func (f *facts) isNotNull(column int) bool { return f.columns[column].notNull }
+
+// derive returns the facts of a node from those of its inputs.
+func derive(n *logical.Node, inputs []*facts) *facts {
+	f := &facts{
+		columns: make([]columnFacts, n.Width()),
+		appends: every(inputs, func(in *facts) bool { return in.appends }),
+		ends:    every(inputs, func(in *facts) bool { return in.ends }),
+	}
+	switch n.Op {
+	case logical.Scan:
+		f.ofScan(n)
+	case logical.Values:
+		for i := range f.columns {
+			f.columns[i].notNull = every(n.Rows, func(row []*planv1.Expr) bool { return expr.NotNull(row[i], nil) })
+		}
+		if len(n.Rows) == 1 {
+			f.addKey()
+		}
+	case logical.Union:
+		for i := range f.columns {
+			f.columns[i].notNull = every(inputs, func(in *facts) bool { return in.isNotNull(i) })
+		}
+	case logical.Repeat:
+		copy(f.columns, inputs[0].columns)
+	case logical.Filter:
+		copy(f.columns, inputs[0].columns)
+		f.keys = inputs[0].keys
+		f.assume(n.Exprs)
+	case logical.Project:
+		f.ofProject(n, inputs[0])
+	case logical.Join:
+		f.ofJoin(n, inputs[0], inputs[1])
+	case logical.Aggregate:
+		f.ofAggregate(n, inputs[0])
+	case logical.Top:
+		f.ofTop(n, inputs[0])
+	}
+	return f
+}
+
+func (f *facts) assume(conditions []*planv1.Expr) {
+	for _, i := range nonNull(conditions) {
+		f.columns[i].notNull = true
+	}
+}
+
+func (f *facts) ofScan(n *logical.Node) {
+	t := n.Table
+	f.appends = !t.Changes
+	f.ends = t.Endpoint.Bounded
+	var key []int
+	for i, column := range n.Picks {
+		f.columns[i].notNull = t.Columns[column].NotNull
+		if !slices.Contains(t.Key, uint32(column)) {
+			continue
+		}
+		key = append(key, i)
+		if t.Endpoint.Connector == logical.Postgres {
+			f.columns[i].keyOf = n
+		}
+	}
+	if len(key) > 0 && len(key) == len(t.Key) {
+		f.addKey(key)
+	}
+}
+
+// columnIn returns the column of n from which e has its value, if e differs wherever that column does. Otherwise it returns -1.
+func columnIn(n *logical.Node, e *planv1.Expr) int {
+	if i, ok := logical.ColumnOf(uncast(e)); ok && sameEquality(n.Types[i], uncast(e).Type) {
+		return i
+	}
+	return -1
+}
+
+func (f *facts) ofProject(n *logical.Node, in *facts) {
+	origins := logical.Map(n.Exprs, func(e *planv1.Expr) int { return columnIn(n.Inputs[0], e) })
+	for i, e := range n.Exprs {
+		f.columns[i].notNull = expr.NotNull(e, in.isNotNull)
+		if origins[i] >= 0 && isColumn(e) {
+			f.columns[i] = in.columns[origins[i]]
+		}
+	}
+	for _, key := range in.keys {
+		if moved := logical.Map(key, func(column int) int { return slices.Index(origins, column) }); !slices.Contains(moved, -1) {
+			f.addKey(moved)
+		}
+	}
+}
+
+func (f *facts) ofJoin(n *logical.Node, left, right *facts) {
+	width := len(left.columns)
+	f.columns = slices.Concat(left.columns, right.columns)
+	for i := range f.columns {
+		if i < width && n.Outer[1] || i >= width && n.Outer[0] {
+			f.columns[i].notNull = false
+		}
+	}
+	if isInner(n) {
+		f.assume(n.Exprs)
+	}
+	if n.Lookup {
+		f.appends = true
+		return
+	}
+	f.appends = f.appends && isInner(n) // a first partner retracts the padded row
+	f.addJoinKeys(n, left, right)
+}
+
+func (f *facts) addJoinKeys(n *logical.Node, left, right *facts) {
+	width := len(left.columns)
+	equated, partners := equatedColumns(n)
+	lefts, rights := equated.cut(width)
+	if right.isUnique(rights) && !n.Outer[1] {
+		f.keys = slices.Clone(left.keys)
+	}
+	if left.isUnique(lefts) && !n.Outer[0] {
+		for _, key := range right.keys {
+			f.addKey(key.shift(width))
+		}
+	}
+	for _, l := range left.keys {
+		for _, r := range right.keys {
+			// In a full join, each side may have a row without a partner whose key is all nulls.
+			if !n.Outer[0] || !n.Outer[1] || slices.ContainsFunc(l, left.isNotNull) || slices.ContainsFunc(r, right.isNotNull) {
+				f.addKey(l, r.shift(width))
+			}
+		}
+	}
+	if !isInner(n) {
+		return
+	}
+	for _, key := range f.keys {
+		f.addKey(pick(partners, key))
+	}
+}
+
+// equatedColumns returns the columns whose values a row of the other side determines. It also maps each column to an equal one of the
+// other side, or else to itself.
+func equatedColumns(n *logical.Node) (equated columnSet, partners []int) {
+	partners = logical.Range(n.Width())
+	for _, e := range n.Exprs {
+		key, ok := asKey(e, func(column int) bool { return column < n.Inputs[0].Width() })
+		if !ok {
+			continue
+		}
+		a := columnIn(n, key.sides[0])
+		b := columnIn(n, key.sides[1])
+		equated = append(equated, a, b)
+		if a >= 0 && b >= 0 {
+			partners[a] = b
+			partners[b] = a
+		}
+	}
+	_, equated = setOf(equated).cut(0)
+	return equated, partners
+}
+
+func (f *facts) ofAggregate(n *logical.Node, in *facts) {
+	copy(f.columns, in.columns[:n.Keys])
+	for i, c := range n.Calls {
+		f.columns[n.Keys+i].notNull = expr.AggregateName(c) == "count" || n.Keys > 0 && in.isNotNull(int(c.GetColumn()))
+	}
+	for _, key := range in.keys {
+		if _, others := key.cut(n.Keys); len(others) == 0 {
+			f.addKey(key)
+		}
+	}
+	f.addKey(logical.Range(n.Keys - n.Dependent))
+	f.appends = f.appends && len(n.Calls) == 0 && every(n.Types, hasOneForm)
+}
+
+func (f *facts) ofTop(n *logical.Node, in *facts) {
+	copy(f.columns, in.columns)
+	f.appends = false
+	top := n.Top
+	numbers := top.Ranking == planv1.Ranking_RANKING_ROW_NUMBER
+	if numbers && top.GetLimit() == top.Offset+1 {
+		f.addKey(sortColumns(top.Partition))
+	}
+	f.keys = append(f.keys, in.keys...)
+	if !top.EmitsRank {
+		return
+	}
+	rank := n.Width() - 1
+	f.columns[rank].notNull = true
+	if numbers {
+		f.addKey(sortColumns(top.Partition), []int{rank})
+	}
+}

@@ -1,0 +1,131 @@
+package plan
+
+import (
+	"slices"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// addGates adds the operators of all queries, and then a gate for each endpoint.
+func (b *builder) addGates(outputs []*logical.Output) error {
+	var all []*planv1.Operator
+	gates := map[*logical.Endpoint]*planv1.Operator{}
+	for _, o := range outputs {
+		in, err := b.emit(o.Query)
+		if err != nil {
+			return err
+		}
+		result, err := resultOf(o, in.facts)
+		if err != nil {
+			return err
+		}
+		e := o.Table.Endpoint
+		if gates[e] == nil {
+			gate := &planv1.Gate{Connector: connectorOf(e), Encoding: e.Encoding, Direct: isDirect(o, in.facts)}
+			declareSinkColumns(gate, result.Columns)
+			gates[e] = &planv1.Operator{Single: !gate.Direct, Kind: &planv1.Operator_Gate{Gate: gate}}
+			all = append(all, gates[e])
+		}
+		gate := gates[e].GetGate()
+		connect(gates[e], len(gate.Results), in)
+		gate.Results = append(gate.Results, result)
+		gate.Connector.Topics = append(gate.Connector.Topics, o.Table.Topics...)
+	}
+	for _, op := range all {
+		b.add("gate", op)
+	}
+	return nil
+}
+
+// isDirect reports whether the rows of a query can go to the sink at once, because nothing can hold or retract them.
+func isDirect(o *logical.Output, f *facts) bool {
+	return f.appends && len(o.Table.Key)+len(o.Order) == 0 && o.Table.Endpoint.Encoding != planv1.Encoding_ENCODING_TUPLES &&
+		!o.Query.Any(func(n *logical.Node) bool { return n.Lookup })
+}
+
+func resultOf(o *logical.Output, f *facts) (*planv1.Result, error) {
+	t := o.Table
+	r := &planv1.Result{Schema: t.Schema, Name: t.Name, Columns: t.Columns, Key: t.Key, Owned: o.Owned, Order: o.Order}
+	switch {
+	case o.Owned:
+		chooseKey(r, f)
+	case len(t.Key) > 0:
+		r.Unique = f.isUnique(setOf(ints(t.Key)))
+	case !f.appends && !f.ends && t.Endpoint.Connector != logical.Program && t.Endpoint.Encoding != planv1.Encoding_ENCODING_CHANGES:
+		return nil, refusal.At(o.Offset, "0A000", "the rows of this query can change, but %q has no key, and so can only append", t.Name).
+			WithHint("%s", changingHints[t.Endpoint.Connector])
+	}
+	return r, nil
+}
+
+var changingHints = map[string]string{
+	logical.Postgres:   "Insert all columns of a primary key, set the table's option key, or use CREATE MATERIALIZED VIEW.",
+	logical.Kafka:      "Declare a PRIMARY KEY, or set the option changelog to get rows with weights.",
+	logical.Filesystem: "Set the option changelog to get rows with weights.",
+}
+
+// chooseKey chooses the primary key of a materialized view.
+func chooseKey(r *planv1.Result, f *facts) {
+	r.Surrogate = true
+	r.Unique = len(f.keys) > 0
+	if !r.Unique {
+		return
+	}
+	keys, _ := partition(f.keys, func(key columnSet) bool { return every(key, f.isNotNull) && fitsIndex(key, r.Columns, f) })
+	r.Surrogate = len(keys) == 0
+	if r.Surrogate {
+		keys = f.keys
+	}
+	r.Key = uints(slices.MinFunc(keys, func(a, b columnSet) int { return len(a) - len(b) }))
+	for _, i := range r.Key {
+		r.Columns[i].NotNull = !r.Surrogate
+	}
+}
+
+const (
+	// A b-tree of PostgreSQL takes 32 columns, and entries of 2,704 bytes with their header.
+	maxIndexColumns = 32
+	maxIndexBytes   = 2600
+	// modifierBase is what PostgreSQL adds to the declared length or precision of a type.
+	modifierBase = 4
+)
+
+// fitsIndex reports whether PostgreSQL can index every value of a key, and tells the same values apart as Holdfast does.
+func fitsIndex(key columnSet, columns []*planv1.Column, f *facts) bool {
+	if len(key) == 0 || len(key) > maxIndexColumns {
+		return false
+	}
+	size := 0
+	for _, c := range pick(columns, key) {
+		if c.Type.Kind == planv1.Kind_KIND_OTHER || c.Type.Collation.GetNondeterministic() {
+			return false
+		}
+		size += maxBytes(c.Type)
+	}
+	scan := f.columns[key[0]].keyOf
+	isIndexed := scan != nil && len(key) <= len(scan.Table.Key) && every(key, func(i int) bool { return f.columns[i].keyOf == scan })
+	return size <= maxIndexBytes || isIndexed
+}
+
+// maxBytes returns a bound for the size of a value in an index, with its padding. Without a bound, it returns more than an index takes.
+func maxBytes(t *planv1.Type) int {
+	const fixed = 24
+	declared := int(t.GetModifier()) - modifierBase
+	switch t.Kind {
+	case planv1.Kind_KIND_VARCHAR, planv1.Kind_KIND_CHAR:
+		if t.Modifier != nil {
+			return fixed + utf8.UTFMax*declared
+		}
+	case planv1.Kind_KIND_NUMERIC:
+		if t.Modifier != nil {
+			return fixed + (declared>>16)/2
+		}
+	case planv1.Kind_KIND_TEXT, planv1.Kind_KIND_BYTEA, planv1.Kind_KIND_JSONB, planv1.Kind_KIND_OTHER:
+	default:
+		return fixed
+	}
+	return maxIndexBytes + 1
+}

@@ -1,0 +1,188 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+const (
+	maxOperators = 250
+	maxPlanBytes = 2 << 20
+	// maxParts limits the expressions of a plan, so that a plan which is far too large is refused before it is encoded.
+	maxParts = maxPlanBytes / 6
+)
+
+// builder emits the operators of a plan.
+type builder struct {
+	plan *planv1.Plan
+	// known has the index of each operator by its encoding, and counts the number of operators of each kind.
+	known  map[string]uint32
+	counts map[string]int
+	tables map[*logical.Table]*reading
+	parts  int
+}
+
+// stream is the rows of a node: the union of some edges.
+type stream struct {
+	*facts
+	edges []*planv1.Input
+}
+
+func build(outputs []*logical.Output) (*planv1.Plan, error) {
+	b := &builder{plan: &planv1.Plan{}, known: map[string]uint32{}, counts: map[string]int{}, tables: map[*logical.Table]*reading{}}
+	if err := b.addSources(outputs); err != nil {
+		return nil, err
+	}
+	if err := b.addGates(outputs); err != nil {
+		return nil, err
+	}
+	if len(b.plan.Operators) > maxOperators || proto.Size(b.plan) > maxPlanBytes {
+		return nil, tooLarge()
+	}
+	return proto.CloneOf(b.plan), nil // the copy shares no parts
+}
+
+func tooLarge() error {
+	return refusal.At(-1, "54001", "a plan may have at most %d operators and %d MiB", maxOperators, maxPlanBytes>>20).
+		WithHint("Divide the script into several jobs, and move long lists to a table.")
+}
+
+func (b *builder) add(kind string, op *planv1.Operator) uint32 {
+	b.counts[kind]++
+	op.Uid = fmt.Sprintf("%s-%d", kind, b.counts[kind])
+	b.plan.Operators = append(b.plan.Operators, op)
+	return uint32(len(b.plan.Operators) - 1)
+}
+
+// share adds an operator unless the plan has an equal one, and returns an edge from it.
+func (b *builder) share(kind string, op *planv1.Operator) ([]*planv1.Input, error) {
+	b.parts += logical.Size(maxParts, joinExpressions(op)...)
+	if b.parts > maxParts {
+		return nil, tooLarge()
+	}
+	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(op)
+	if err != nil {
+		return nil, fmt.Errorf("encode an operator: %w", err)
+	}
+	index, ok := b.known[string(encoded)]
+	if !ok {
+		index = b.add(kind, op)
+		b.known[string(encoded)] = index
+	}
+	return []*planv1.Input{{Operator: index}}, nil
+}
+
+func joinIn(op *planv1.Operator) *planv1.Join { return cmp.Or(op.GetJoin(), op.GetLookup().GetJoin()) }
+
+// joinExpressions returns the keys and the condition of a join or lookup. The condition may be nil.
+func joinExpressions(op *planv1.Operator) []*planv1.Expr {
+	j := joinIn(op)
+	return append(slices.Concat(j.GetLeft().GetKeys(), j.GetRight().GetKeys()), j.GetCondition())
+}
+
+// emit adds the operators that a node needs.
+func (b *builder) emit(n *logical.Node) (out stream, err error) {
+	inputs := make([]stream, len(n.Inputs))
+	for i, in := range n.Inputs {
+		if inputs[i], err = b.emit(in); err != nil {
+			return out, err
+		}
+		out.edges = append(out.edges, inputs[i].edges...)
+	}
+	out.facts = derive(n, logical.Map(inputs, func(in stream) *facts { return in.facts }))
+	switch n.Op {
+	case logical.Union:
+	case logical.Scan:
+		out.edges = []*planv1.Input{b.tables[n.Table].edge(n)}
+	case logical.Values:
+		out.edges, err = b.share("values", valuesOf(n))
+	case logical.Filter, logical.Project, logical.Repeat:
+		b.parts += len(out.edges) * logical.Size(maxParts, n.Exprs...)
+		if b.parts > maxParts {
+			return out, tooLarge()
+		}
+		for _, edge := range out.edges {
+			addSteps(edge, n)
+		}
+	default:
+		out.edges, err = b.stateful(n, inputs)
+	}
+	return out, err
+}
+
+func projection(values []*planv1.Expr) *planv1.Step {
+	return &planv1.Step{Kind: &planv1.Step_Project{Project: &planv1.Row{Values: values}}}
+}
+
+// addSteps adds a stateless node to an edge. A projection that only picks columns moves to the end, or merges with the next one.
+func addSteps(edge *planv1.Input, n *logical.Node) {
+	all := n.Exprs
+	var picks []*planv1.Step
+	if last := len(edge.Steps) - 1; last >= 0 && edge.Steps[last].GetProject() != nil && onlyColumns(edge.Steps[last].GetProject().Values) {
+		picks = append(picks, edge.Steps[last])
+		all = logical.Substitute(all, edge.Steps[last].GetProject().Values)
+		edge.Steps = edge.Steps[:last]
+	}
+	switch n.Op {
+	case logical.Project:
+		edge.Steps = append(edge.Steps, projection(all))
+		return
+	case logical.Repeat:
+		edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Repeat{Repeat: all[0]}})
+	case logical.Filter:
+		for _, e := range all {
+			edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Filter{Filter: e}})
+		}
+	}
+	edge.Steps = append(edge.Steps, picks...)
+}
+
+// connect makes a stream the input of one side of an operator.
+func connect(op *planv1.Operator, side int, in stream) {
+	op.Appends = in.appends && (side == 0 || op.Appends)
+	for _, edge := range in.edges {
+		edge.Side = uint32(side)
+		op.Inputs = append(op.Inputs, edge)
+	}
+}
+
+func (b *builder) stateful(n *logical.Node, inputs []stream) ([]*planv1.Input, error) {
+	op := &planv1.Operator{}
+	for side, in := range inputs {
+		connect(op, side, in)
+	}
+	switch {
+	case n.Op == logical.Aggregate:
+		if n.Label != "" {
+			op.Description = n.Label + ":"
+		}
+		op.Kind = &planv1.Operator_Aggregate{Aggregate: &planv1.Aggregate{Keys: n.Types[:n.Keys], Calls: n.Calls}}
+		op.Single = n.Keys == 0
+		return b.share("aggregate", op)
+	case n.Op == logical.Top:
+		if n.Top.EmitsRank && n.Top.Limit == nil {
+			return nil, refusal.Unsupported(n.Offset, "a rank without a limit", "Compute the rank in a derived table, and add WHERE rank <= 10 outside it.")
+		}
+		op.Kind = &planv1.Operator_Top{Top: n.Top}
+		op.Single = len(n.Top.Partition) == 0
+		return b.share("top", op)
+	case n.Lookup:
+		if !inputs[0].appends {
+			return nil, refusal.Unsupported(n.Offset, "lookup for rows that can change",
+				"The left side must come from files or from a topic without a key. Otherwise join the table itself.")
+		}
+		op.Kind = &planv1.Operator_Lookup{Lookup: &planv1.Lookup{Join: joinOf(n)}}
+		op.Single = true
+		return b.share("lookup", op)
+	}
+	op.Kind = &planv1.Operator_Join{Join: joinOf(n)}
+	op.Single = len(op.GetJoin().Left.Keys) == 0
+	return b.share("join", op)
+}

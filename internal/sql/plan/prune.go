@@ -1,0 +1,106 @@
+package plan
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// columnSet is a sorted list of columns without duplicates.
+type columnSet []int
+
+func setOf(lists ...[]int) columnSet {
+	all := slices.Concat(lists...)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// position returns the number of columns in s that are less than the given one.
+func (s columnSet) position(column int) int {
+	i, _ := slices.BinarySearch(s, column)
+	return i
+}
+
+func (s columnSet) has(column int) bool {
+	_, found := slices.BinarySearch(s, column)
+	return found
+}
+
+// cut returns the columns before `at`, and the others counted from `at`.
+func (s columnSet) cut(at int) (before, after columnSet) {
+	i := s.position(at)
+	return s[:i], s[i:].shift(-at)
+}
+
+func (s columnSet) shift(distance int) columnSet {
+	return logical.Map(s, func(i int) int { return i + distance })
+}
+
+func pick[T any](all []T, positions []int) []T {
+	return logical.Map(positions, func(i int) T { return all[i] })
+}
+
+// narrow returns a node that emits only the needed columns of n, and computes and stores no more than those require.
+func narrow(n *logical.Node, needed columnSet) *logical.Node {
+	pruned, emitted := prune(*n, needed)
+	return pruned.Select(logical.Renumber(logical.Map(needed, n.Column), emitted.position))
+}
+
+// prune is like narrow, but may keep further columns. It returns the columns that it has kept.
+func prune(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
+	switch n.Op {
+	case logical.Scan:
+		n.Picks = pick(n.Picks, needed)
+		return n.With(), needed
+	case logical.Values, logical.Union:
+		n.Types = pick(n.Types, needed)
+		n.Rows = logical.Map(n.Rows, func(row []*planv1.Expr) []*planv1.Expr { return pick(row, needed) })
+		return n.With(logical.Map(n.Inputs, func(in *logical.Node) *logical.Node { return narrow(in, needed) })...), needed
+	case logical.Project:
+		values := pick(n.Exprs, needed)
+		in, emitted := prune(*n.Inputs[0], logical.Used(values...))
+		return in.Select(logical.Renumber(values, emitted.position)), needed
+	case logical.Filter, logical.Repeat:
+		in, emitted := prune(*n.Inputs[0], setOf(needed, logical.Used(n.Exprs...)))
+		n.Exprs = logical.Renumber(n.Exprs, emitted.position)
+		return n.With(in), emitted
+	case logical.Join:
+		needed = setOf(needed, logical.Used(n.Exprs...))
+		left, right := needed.cut(n.Inputs[0].Width())
+		n.Exprs = logical.Renumber(n.Exprs, needed.position)
+		return n.With(narrow(n.Inputs[0], left), narrow(n.Inputs[1], right)), needed
+	case logical.Aggregate:
+		return pruneAggregate(n, needed)
+	case logical.Top:
+		return pruneTop(n, needed)
+	}
+	return prune(*n.Inputs[0], logical.Range(n.Width())) // a named query keeps all its columns
+}
+
+func pruneAggregate(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
+	_, calls := needed.cut(n.Keys)
+	if n.Keys+len(calls) == 0 {
+		return &logical.Node{Op: logical.Values, Rows: [][]*planv1.Expr{nil}}, nil
+	}
+	n.Calls = logical.Map(pick(n.Calls, calls), proto.CloneOf)
+	withArgument, _ := partition(n.Calls, func(c *planv1.AggregateCall) bool { return c.Column != nil })
+	inputs := setOf(logical.Range(n.Keys), logical.Map(withArgument, func(c *planv1.AggregateCall) int { return int(*c.Column) }))
+	for _, c := range withArgument {
+		*c.Column = uint32(inputs.position(int(*c.Column)))
+	}
+	return n.With(narrow(n.Inputs[0], inputs)), setOf(logical.Range(n.Keys), needed)
+}
+
+func pruneTop(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
+	inputs, rank := needed.cut(n.Inputs[0].Width())
+	if len(rank) == 0 && n.Top.Limit == nil && n.Top.Offset == 0 {
+		return prune(*n.Inputs[0], needed)
+	}
+	inputs = setOf(inputs, sortColumns(n.Top.Partition, n.Top.Order))
+	n.Top = renumberTop(n.Top, inputs.position)
+	n.Top.EmitsRank = len(rank) > 0
+	return n.With(narrow(n.Inputs[0], inputs)), setOf(inputs, needed)
+}

@@ -1,0 +1,111 @@
+SELECT 'é' FROM ^) -- syntax error
+SELECT ^'open -- unterminated
+SELECT 1; /* note */ ^UPDATE orders SET id = 1 -- UPDATE
+^CREATE TABLE t (id int) -- CREATE TABLE
+^CREATE TABLE t AS SELECT 1 -- CREATE MATERIALIZED VIEW
+^CREATE VIEW v AS SELECT 1 -- no result
+^CREATE VIEW v AS SELECT 1 WITH CHECK OPTION -- CHECK OPTION
+^CREATE MATERIALIZED VIEW IF NOT EXISTS v AS SELECT 1 -- IF NOT EXISTS
+CREATE MATERIALIZED VIEW ^v AS SELECT 1 WITH NO DATA -- WITH NO DATA
+CREATE MATERIALIZED VIEW ^v TABLESPACE fast AS SELECT 1 -- TABLESPACE
+CREATE MATERIALIZED VIEW ^v AS SELECT 1 AS _holdfast_key -- reserved
+CREATE MATERIALIZED VIEW ^orders AS SELECT 1 -- Holdfast did not create it
+CREATE MATERIALIZED VIEW ^second AS SELECT 1 -- belongs to the job "revenue"
+CREATE MATERIALIZED VIEW revenue AS TABLE ^revenue -- its own target
+CREATE MATERIALIZED VIEW revenue AS TABLE ^report -- its own target
+CREATE MATERIALIZED VIEW v AS SELECT 1; ^TABLE v -- bare SELECT
+^DROP MATERIALIZED VIEW orders -- not a materialized view that Holdfast
+^DROP MATERIALIZED VIEW revenu -- "revenue"
+^DROP MATERIALIZED VIEW revenue CASCADE -- CASCADE
+^DROP TABLE revenue -- DROP TABLE
+DROP MATERIALIZED VIEW revenue; CREATE MATERIALIZED VIEW ^revenue AS SELECT 1 -- --rebuild
+^EXPLAIN ANALYZE SELECT 1 -- option
+^SET search_path = other -- search_path
+^SET LOCAL a = 1 -- SET LOCAL
+SET parallelism.^default = 2 -- double quotes
+^RESET ALL -- SET
+^SET TIME ZONE 'Mars/Base' -- Mars/Base
+SELECT 1; ^SET TIME ZONE 'UTC' -- Set it first
+SELECT ^cnets FROM orders -- "cents"
+SELECT 1 FROM ^ordres -- "orders"
+SELECT 1 FROM ^clikcs -- "clicks"
+SELECT ^orders.id FROM orders o -- here are: o
+SELECT ^o FROM orders o -- whole row
+SELECT count(^o.*) FROM orders o -- whole row
+SELECT ^xmin FROM orders -- system column
+SELECT ^$1 -- no parameter
+^SELECT FROM orders -- without columns
+SELECT ^1 INTO t -- SELECT INTO
+SELECT ^1 FROM orders FOR UPDATE -- FOR UPDATE
+SELECT 1 FROM ^locking -- in the view "locking"
+SELECT 1 FROM ONLY ^orders -- ONLY
+SELECT 1 FROM ^shop.public.orders -- with a database
+SELECT 1 FROM orders TABLESAMPLE ^SYSTEM (1) -- TABLESAMPLE
+SELECT 1 FROM orders, LATERAL (SELECT ^id) x -- LATERAL
+SELECT 1 FROM ^generate_series(1, 2) -- generate_series
+SELECT 1 FROM ^current_date -- expression in FROM
+SELECT 1 FROM ^tumble(clicks, at, '1 min') -- date_bin
+SELECT 1 FROM ^read_csv('a') WITH ORDINALITY -- ORDINALITY
+SELECT 1 FROM ^read_csv() -- needs a path
+SELECT 1 FROM read_csv('a', ^'b') -- one path
+SELECT 1 FROM orders WHERE ^EXISTS (SELECT 1) -- subquer
+^WITH RECURSIVE x AS (SELECT 1) TABLE x -- RECURSIVE
+^WITH x AS (DELETE FROM orders RETURNING id) SELECT 1 -- DELETE
+SELECT 1 FROM orders GROUP BY ^ROLLUP (id) -- ROLLUP
+SELECT sum(cents), ^cents FROM orders -- GROUP BY
+SELECT ^sum(cents ORDER BY id) FROM orders -- ORDER BY in a call
+SELECT ^string_agg(note, ',') FROM orders -- string_agg
+SELECT id FROM orders ORDER BY ^id USING > -- USING
+SELECT id FROM orders ORDER BY ^note -- COLLATE "C"
+CREATE MATERIALIZED VIEW v AS SELECT id FROM orders ORDER BY ^note LIMIT 1 -- COLLATE "C"
+SELECT id FROM (TABLE orders ORDER BY cents) x LIMIT ^1 -- Repeat the ORDER BY
+SELECT DISTINCT ON (^customer) id FROM (TABLE orders ORDER BY cents) x -- Repeat the ORDER BY
+SELECT ^sum(cents) OVER () FROM orders -- window function sum
+SELECT ^rank() OVER (ORDER BY id) FROM orders -- without a limit
+SELECT ^rank() OVER (ORDER BY id) FROM orders ORDER BY id DESC LIMIT 1 -- without a limit
+SELECT ^row_number() OVER (ORDER BY cents) FROM orders ORDER BY cents, id LIMIT 1 -- without a limit
+SELECT 1 FROM (SELECT id, ^rank() OVER (ORDER BY id) FROM orders) x WHERE rank < 3 OR id = 1 -- without a limit
+SELECT rank() OVER (), ^dense_rank() OVER () FROM orders -- second window function
+SELECT rank() OVER ^(ROWS UNBOUNDED PRECEDING) FROM orders -- frame
+SELECT 1 FROM ^lookup(orders) -- right side
+SELECT 1 FROM clicks FULL JOIN ^lookup(orders) USING (customer) -- right side
+SELECT 1 FROM orders JOIN ^lookup(customers) USING (id) -- rows that can change
+SELECT 1 FROM clicks JOIN ^lookup('orders') ON true -- name of one table
+TABLE ^log -- REPLICA IDENTITY FULL
+TABLE ^unlogged -- it is unlogged
+SELECT secret FROM ^people -- no permission
+SELECT odd FROM ^people -- soundex
+INSERT INTO ^people SELECT 1, 2, 3 -- generated column
+INSERT INTO ^revenue SELECT 1 -- into the view
+INSERT INTO ^totals SELECT 1 ON CONFLICT DO NOTHING -- ON CONFLICT
+INSERT INTO ^totals SELECT 1 RETURNING id -- RETURNING
+INSERT INTO ^totals DEFAULT VALUES -- DEFAULT VALUES
+INSERT INTO ^totals (total) SELECT cents FROM orders -- can only append
+INSERT INTO ^urls SELECT max(url COLLATE "C") FROM clicks -- changelog
+INSERT INTO ^urls SELECT a.url FROM clicks a LEFT JOIN clicks b USING (customer) -- changelog
+INSERT INTO urls TABLE ^urls -- its own target
+INSERT INTO urls SELECT 'a'; INSERT INTO ^urls VALUES (1), ('b') -- twice
+INSERT INTO ^clicks SELECT 1, 'a' -- option field
+CREATE FOREIGN TABLE f (a int) SERVER disk OPTIONS (path 'out', format 'csv'); INSERT INTO f SELECT 1 FROM ^read_csv('o*/*.csv') -- its own target
+CREATE FOREIGN TABLE f (a int) SERVER disk OPTIONS (path 'in'); TABLE ^f -- format
+CREATE FOREIGN TABLE f (a int PRIMARY KEY) SERVER disk OPTIONS (path 'in', format 'csv'); TABLE ^f -- key for files
+CREATE FOREIGN TABLE f (a int) SERVER bus; TABLE ^f -- topic
+CREATE FOREIGN TABLE f (a int) SERVER bus OPTIONS (topic 't', format 'debezium-json'); TABLE ^f -- PRIMARY KEY
+CREATE FOREIGN TABLE f (a int ^DEFAULT 1) SERVER bus -- DEFAULT
+CREATE FOREIGN TABLE f (a int, ^CHECK (a > 0)) SERVER bus -- CHECK
+CREATE FOREIGN TABLE f (a int OPTIONS (^feild 'b')) SERVER bus -- "field"
+CREATE FOREIGN TABLE f (a int) SERVER bus OPTIONS (^"event-time" 'a') -- no event time
+CREATE FOREIGN TABLE f (a int) SERVER bus OPTIONS (group^.id 'a') -- double quotes
+^CREATE FOREIGN TABLE f (a int) SERVER buss -- "bus"
+^CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw -- postgres, kafka and filesystem
+CREATE SERVER s FOREIGN DATA WRAPPER postgres OPTIONS (^"on-truncate" 'ignore') -- gap
+CREATE SERVER s FOREIGN DATA WRAPPER postgres OPTIONS ("scan.startup.mode" 'latest-offset'); IMPORT FOREIGN SCHEMA public FROM SERVER s INTO r; TABLE ^r.orders -- gap
+ALTER FOREIGN TABLE orders OPTIONS (^"after-gap" 'continue') -- gap
+ALTER FOREIGN TABLE ^clicks ADD COLUMN a int -- OPTIONS
+TABLE clicks; ALTER FOREIGN TABLE ^clicks OPTIONS (format 'json') -- before the query
+^CREATE FUNCTION f() RETURNS int AS 'SELECT 1' LANGUAGE sql -- RETURN expression
+^CREATE FUNCTION lower(x int) RETURNS int RETURN x -- second function
+CREATE FUNCTION f(x int) RETURNS int RETURN ^f(x) -- f
+CREATE FUNCTION f(^x int DEFAULT 1) RETURNS int RETURN x -- default
+CREATE FUNCTION f(x int) RETURNS int ^SET timezone = 'UTC' RETURN x -- SET
+CREATE FUNCTION gross(x int) RETURNS int RETURN x; SELECT ^gros(1) -- "gross"
