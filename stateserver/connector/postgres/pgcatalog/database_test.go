@@ -49,6 +49,7 @@ func expectIn(t *testing.T, what, got, want string) {
 func TestDatabase(t *testing.T) {
 	db := postgrestest.StartLogical(t)
 	t.Run("Types", func(t *testing.T) { types(t, db) })
+	t.Run("Pooler", func(t *testing.T) { pooler(t, db) })
 	t.Run("Keys", func(t *testing.T) { keys(t, db) })
 	t.Run("Unfollowable", func(t *testing.T) { unfollowable(t, db) })
 	t.Run("Server", func(t *testing.T) { server(t, db) })
@@ -84,6 +85,10 @@ func types(t *testing.T, db *postgrestest.Server) {
 	if names, err := d.TableNames(t.Context(), ""); !slices.Equal(names, []string{"T", "v"}) || table(t, d, "t") != nil {
 		t.Errorf("the names are %q, %v; want exactly T and v", names, err)
 	}
+}
+
+func pooler(t *testing.T, db *postgrestest.Server) {
+	d := open(t, db.URL())
 	if other := open(t, db.StartPgBouncer()).Info(); other.Identity != d.Info().Identity || other.Schema != "public" {
 		t.Errorf("through a pooler the database is %+v, want %+v", other, d.Info())
 	}
@@ -114,13 +119,14 @@ func unfollowable(t *testing.T, db *postgrestest.Server) {
 		CREATE TABLE base (id int PRIMARY KEY); CREATE TABLE heir () INHERITS (base);
 		CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE UNLOGGED TABLE part PARTITION OF parted DEFAULT;
 		CREATE TABLE policed (id int PRIMARY KEY); ALTER TABLE policed ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
-		CREATE VIEW filtered AS TABLE policed;
+		CREATE VIEW filtered AS TABLE policed; CREATE TABLE loose (id int) PARTITION BY LIST (id); ALTER TABLE loose REPLICA IDENTITY FULL;
 		RESET ROLE; CREATE TABLE secret (id int PRIMARY KEY); CREATE TABLE lent (id int PRIMARY KEY, hidden int); GRANT SELECT (id) ON lent TO app;
 		CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE FOREIGN TABLE far (id int) SERVER s`)
 	d := open(t, db.URL())
 	for name, want := range map[string]string{
 		"unlogged": "SET LOGGED", "stored": "materialized view", "base": "inherit", "parted": "public.part SET LOGGED", "policed": "row security",
 		"filtered": "row security", "secret": "GRANT SELECT", "lent": "must own", "far": "foreign table", "pg_class": "of the system",
+		"loose": "would not inherit",
 	} {
 		expectIn(t, name, table(t, d, name).Unfollowable, want)
 	}

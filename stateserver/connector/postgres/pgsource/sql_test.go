@@ -74,6 +74,7 @@ func TestSQL(t *testing.T) {
 	cases := map[string]func(*testing.T, *postgrestest.Server){
 		"InsertsOnly": sqlInsertsOnly, "MovesWhileRead": sqlMovesWhileRead, "LargeTransaction": sqlLargeTransaction, "LostSlot": sqlLostSlot,
 		"RestoredTable": sqlRestoredTable, "OtherTables": sqlOtherTables, "SteadyLoad": sqlSteadyLoad, "ScanIsCutOff": sqlScanIsCutOff,
+		"UsersPublication": sqlUsersPublication, "HugeRow": sqlHugeRow,
 	}
 	for name, c := range healedCases {
 		cases[name] = func(t *testing.T, db *postgrestest.Server) {
@@ -187,6 +188,26 @@ func sqlScanIsCutOff(t *testing.T, db *postgrestest.Server) {
 	j.limit = 2
 	j.awaitHeld("1 rows so far")
 	j.save()
+	j.restore()
+	j.settle()
+}
+
+func sqlUsersPublication(t *testing.T, db *postgrestest.Server) {
+	j := newSQLJob(t, db, plainTable+"; CREATE TABLE other (id int PRIMARY KEY); CREATE TABLE v (id int); CREATE PUBLICATION theirs FOR TABLE t, other",
+		"t,v", "publication.name=theirs")
+	j.settle()
+	j.exec("INSERT INTO other VALUES (1); DELETE FROM t WHERE id = 1; INSERT INTO v VALUES (1)", "INSERT INTO other VALUES (2)")
+	j.settle()
+	if got := db.Query(t, "SELECT tablename FROM pg_publication_tables WHERE pubname = 'theirs' ORDER BY 1"); !slices.Equal(got, []string{"other", "t"}) {
+		t.Errorf("the user's publication has the tables %q, want it unchanged", got)
+	}
+}
+
+func sqlHugeRow(t *testing.T, db *postgrestest.Server) {
+	j := newSQLJob(t, db, plainTable, "t")
+	sqlNeedsRebuild(j, "UPDATE t SET s = repeat('x', 17000000) WHERE id = 1")
+	j.save()
+	j.exec("UPDATE t SET s = 'x'")
 	j.restore()
 	j.settle()
 }

@@ -102,6 +102,10 @@ func (in *Inspector) check(ctx context.Context, t *table, out *catalog.Table) er
 		_, err := c.planPublication(ctx, in.db, *in.server, []*table{t})
 		return err
 	}
+	if t.partitioned() && len(t.Key) == 0 && !out.LacksIdentity {
+		return needsUser("a new partition of %s would not inherit its replica identity, so publishing the table would make that partition's updates fail; "+
+			`give the table a primary key that is not deferrable, or publish it yourself and give CREATE SERVER the option "publication.name"`, t.Name)
+	}
 	if t.Owned && in.server.MayCreate {
 		return nil
 	}
